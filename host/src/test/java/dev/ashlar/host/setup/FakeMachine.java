@@ -2,6 +2,7 @@ package dev.ashlar.host.setup;
 
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -9,8 +10,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.chunkserver.drive.Medium;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.directory.DiskDirectory;
+import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.command.DiskCommand;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.linux.Programs;
@@ -141,6 +146,43 @@ final class FakeMachine implements Machine {
 
   boolean runs(String name, String unit) {
     return facts.containsKey("running " + name + " " + unit);
+  }
+
+  /** Runs a command line whose absolute paths are those of the modelled host. */
+  void runAshlar(String line) throws Exception {
+    List<String> words =
+        Stream.of(line.split(" ", -1))
+            .map(word -> word.startsWith("/") ? host.path(word).toString() : word)
+            .toList();
+    CliCommand command =
+        switch (words.getFirst()) {
+          case "init" -> new InitCommand(host);
+          case "join" -> new JoinCommand(host);
+          case "leave" -> new LeaveCommand(host);
+          case "readdress" -> new ReaddressCommand(host, Duration.ZERO);
+          case "cluster" -> new ClusterCommand(host);
+          case "recover" -> new RecoverCommand(host, null);
+          default -> new DiskCommand(new DiskActions(host, Duration.ZERO).actions());
+        };
+    assertEquals(
+        0,
+        command.run(
+            new Invocation(Program.parse(command, words.subList(1, words.size())), terminal)));
+  }
+
+  /** Models another host of the cluster, with a master, a chunk server and a disk. */
+  void addHost(String name) {
+    facts.putAll(
+        Map.of(
+            "master " + name,
+            name + "-0000",
+            "server " + name,
+            "active",
+            "disk " + name + " /data",
+            "active"));
+    for (String unit : List.of(Host.MASTER_UNIT, Host.SERVER_UNIT, Host.CLIENTS_UNIT)) {
+      facts.put("running " + name + " " + unit, "");
+    }
   }
 
   @Override

@@ -10,13 +10,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
-import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.FailedException;
-import dev.ashlar.cli.Invocation;
-import dev.ashlar.cli.Program;
-import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.command.DiskCommand;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.master.server.PeerFile;
@@ -74,52 +69,8 @@ class InterruptedPlansTest {
   }
 
   @Test
-  void initWarnsOfASizeThatExceedsTheFreeSpace() throws Exception {
-    run("init --address 127.0.0.1 --disk /srv/disk=60g --ssd /srv/ssd=101g --dry-run");
-    List<String> warnings =
-        machine
-            .warnings
-            .toString(StandardCharsets.UTF_8)
-            .lines()
-            .filter(line -> line.contains("has only 100 GiB free"))
-            .toList();
-    assertEquals(1, warnings.size(), warnings::toString);
-    assertTrue(warnings.getFirst().contains("/srv/ssd may take 101 GiB"), warnings::toString);
-  }
-
-  @Test
-  void doctorAdvisesOnAClusterThatOnlyTheEnvironmentNames() throws Exception {
-    addHost("h2");
-    machine.facts.putAll(Map.of("member h2-0000", "h2", "policy", "mirror-2"));
-    List<HostChecks.Finding> findings = doctor(FakeCluster.address("h2", Host.MASTER_PORT));
-    assertEquals(
-        List.of("notifications", "outside monitor", "snapshot schedules", "second site"),
-        advised(findings));
-
-    List<HostChecks.Finding> unreachable = doctor(FakeCluster.address("h3", Host.MASTER_PORT));
-    assertEquals(List.of("the cluster in ASHLAR_CLUSTER"), advised(unreachable));
-    assertTrue(unreachable.getLast().ok(), "a host may be prepared before its cluster runs");
-  }
-
-  private List<HostChecks.Finding> doctor(String cluster) {
-    Terminal own = machine.terminal;
-    Map<String, String> environment = Map.of("ASHLAR_CLUSTER", cluster);
-    return ProductionAdvice.aboutClusterOfEnvironment(
-        host,
-        new Terminal(own.in(), own.out(), own.bytes(), own.err(), false, false, environment),
-        Duration.ZERO);
-  }
-
-  private static List<String> advised(List<HostChecks.Finding> findings) {
-    return findings.stream()
-        .filter(finding -> !finding.advice().isEmpty())
-        .map(HostChecks.Finding::check)
-        .toList();
-  }
-
-  @Test
   void repeatedInitTakesAFurtherDisk() throws Exception {
-    run("init --address 127.0.0.1 --disk /dev/sdb");
+    machine.runAshlar("init --address 127.0.0.1 --disk /dev/sdb");
     assertRefused("init --disk /srv/sdc");
     interruptEverywhere("init --disk /dev/sdc");
     assertEquals(2, machine.all("disk h1").size());
@@ -144,7 +95,7 @@ class InterruptedPlansTest {
   @Test
   void joinWithANewDeviceForTheMaster() throws Exception {
     String join = invite(false);
-    run(join);
+    machine.runAshlar(join);
     host.run("systemctl", "stop", Host.MASTER_UNIT);
     interruptEverywhere(join + " --master-disk /dev/sdd");
     assertEquals("h1", machine.facts.get("member " + host.master(machine.terminal).name()));
@@ -155,12 +106,12 @@ class InterruptedPlansTest {
   @ParameterizedTest
   @ValueSource(strings = {"", " --master-disk /dev/sdd"})
   void recoverFromTheOnlySurvivor(String option) throws Exception {
-    run(invite(false));
+    machine.runAshlar(invite(false));
     Path old = host.master(machine.terminal).dir();
     assertTrue(assertRefused("recover --yes" + option).contains("majority"));
     machine.facts.keySet().removeIf(key -> key.matches("running h[23] " + Host.MASTER_UNIT));
     if (option.isEmpty()) {
-      assertThrows(UsageException.class, () -> run("recover"));
+      assertThrows(UsageException.class, () -> machine.runAshlar("recover"));
       assertEquals(old, host.master(machine.terminal).dir());
     }
 
@@ -201,7 +152,7 @@ class InterruptedPlansTest {
     joinFourHosts(false);
     Path old = host.requireServer(machine.terminal).disks().getFirst().path();
     machine.facts.putAll(Map.of("state " + old, state, "hangs " + host.path("/dev/sdb"), ""));
-    run("disk replace /dev/sdb /dev/sdc");
+    machine.runAshlar("disk replace /dev/sdb /dev/sdc");
     assertEquals("removed", machine.facts.get("disk h1 " + old));
     assertFalse(machine.isMounted(old));
   }
@@ -211,7 +162,7 @@ class InterruptedPlansTest {
     joinFourHosts(false);
     Path path = host.requireServer(machine.terminal).disks().getFirst().path();
     machine.facts.put("earlier " + path, "0dead000");
-    assertThrows(FailedException.class, () -> run("disk replace 0dead000 /dev/sdc"));
+    assertThrows(FailedException.class, () -> machine.runAshlar("disk replace 0dead000 /dev/sdc"));
     assertEquals("active", machine.facts.get("disk h1 " + path));
   }
 
@@ -219,7 +170,7 @@ class InterruptedPlansTest {
   void diskToReplaceCanBeNamedByItsSerialNumber() throws Exception {
     joinFourHosts(false);
     Path old = host.requireServer(machine.terminal).disks().getFirst().path();
-    run("disk replace SN-" + FakeCluster.diskId("h1", old.toString()) + " /dev/sdc");
+    machine.runAshlar("disk replace SN-" + FakeCluster.diskId("h1", old.toString()) + " /dev/sdc");
     assertEquals("removed", machine.facts.get("disk h1 " + old));
   }
 
@@ -228,11 +179,11 @@ class InterruptedPlansTest {
     joinFourHosts(false);
     Path old = host.requireServer(machine.terminal).disks().getFirst().path();
     machine.facts.putAll(Map.of("state " + old, "suspect", "away", ""));
-    assertThrows(FailedException.class, () -> run("disk replace /dev/sdb /dev/sdc"));
+    assertThrows(FailedException.class, () -> machine.runAshlar("disk replace /dev/sdb /dev/sdc"));
     assertEquals("draining", machine.facts.get("disk h1 " + old));
     assertTrue(machine.isMounted(old));
     machine.facts.keySet().removeAll(Set.of("state " + old, "away"));
-    run("disk replace /dev/sdb /dev/sdc");
+    machine.runAshlar("disk replace /dev/sdb /dev/sdc");
     assertEquals("removed", machine.facts.get("disk h1 " + old));
   }
 
@@ -241,10 +192,10 @@ class InterruptedPlansTest {
     joinFourHosts(false);
     for (String type : List.of("zfs", "overlay", "fuse.sshfs", "vfat")) {
       machine.facts.put("type " + host.path("/srv"), type);
-      assertThrows(FailedException.class, () -> run("disk add /srv/disk"));
+      assertThrows(FailedException.class, () -> machine.runAshlar("disk add /srv/disk"));
     }
     machine.facts.put("medium " + host.path("/dev/sdc"), "ZONED");
-    assertThrows(FailedException.class, () -> run("disk add /dev/sdc"));
+    assertThrows(FailedException.class, () -> machine.runAshlar("disk add /dev/sdc"));
     machine.facts.put("medium " + host.path("/dev/sdc"), "ROTATING");
     machine.facts.put("medium " + host.path("/dev/sdd"), "SOLID_STATE");
     assertEquals(List.of(), warnedOf("disk add /dev/sdc --ssd /dev/sdd"));
@@ -255,14 +206,14 @@ class InterruptedPlansTest {
 
   private List<String> warnedOf(String command) throws Exception {
     machine.warnings.reset();
-    run(command + " --dry-run");
+    machine.runAshlar(command + " --dry-run");
     String text = machine.warnings.toString(StandardCharsets.UTF_8);
     return Stream.of("sdb", "sdc", "sdd").filter(name -> text.contains("/dev/" + name)).toList();
   }
 
   @Test
   void doctorObjectsOnlyToTheBootEntriesOfAnOlderRelease() throws Exception {
-    run("init --address 127.0.0.1 --disk /dev/sdb --encrypt");
+    machine.runAshlar("init --address 127.0.0.1 --disk /dev/sdb --encrypt");
     List<String> problems = new ArrayList<>();
     StorageAdvice advice = new StorageAdvice(host, (problem, _) -> problems.add(problem));
     advice.checkBootEntries();
@@ -281,10 +232,10 @@ class InterruptedPlansTest {
   void noteOfAnAbandonedLastStepDoesNotMisdirectALaterReplacement() throws Exception {
     joinFourHosts(false);
     Path old = host.requireServer(machine.terminal).disks().getFirst().path();
-    run("disk replace /dev/sdb /dev/sdc");
+    machine.runAshlar("disk replace /dev/sdb /dev/sdc");
     host.write(host.pending.resolve("replaced-disk"), host.path("/dev/sdb") + "\n" + old);
 
-    assertThrows(FailedException.class, () -> run("disk replace /dev/sdb /dev/sdd"));
+    assertThrows(FailedException.class, () -> machine.runAshlar("disk replace /dev/sdb /dev/sdd"));
     assertEquals(1, host.requireServer(machine.terminal).disks().size());
   }
 
@@ -333,7 +284,7 @@ class InterruptedPlansTest {
       throws Exception {
     joinFourHosts(false);
     machine.facts.put("new-leader", "");
-    run(command);
+    machine.runAshlar(command);
     assertEquals(expected, machine.all(kind).size());
   }
 
@@ -353,16 +304,16 @@ class InterruptedPlansTest {
   @Test
   void clusterStartAlsoStartsTheHostsThatAnOldNoteLacks() throws Exception {
     joinFourHosts(false);
-    run("cluster stop");
+    machine.runAshlar("cluster stop");
     host.write(host.pending.resolve("stopped-hosts"), "h1\nh2\nh3");
-    run("cluster start");
+    machine.runAshlar("cluster start");
     assertEquals(4 * 3, machine.all("running").size());
     assertEquals(Map.of(), machine.all("maintenance"));
   }
 
   @Test
   void directoryMayLieBesideMountPointsThatDoNotExistYet() throws Exception {
-    run("init --address 127.0.0.1 --disk /dev/sdb --ssd /srv/ashlar/ssd");
+    machine.runAshlar("init --address 127.0.0.1 --disk /dev/sdb --ssd /srv/ashlar/ssd");
     assertEquals(2, machine.all("disk h1").size());
   }
 
@@ -371,7 +322,7 @@ class InterruptedPlansTest {
   @Tag("slow")
   void initRecoversTheClusterOnItsDisks(String options) throws Exception {
     String init = "init --address 127.0.0.1 --disk /dev/sdb" + options;
-    run(init);
+    machine.runAshlar(init);
     backUp();
     reinstall();
     interruptEverywhere(init);
@@ -384,14 +335,14 @@ class InterruptedPlansTest {
   @ValueSource(booleans = {false, true}) // 0.5.0 wrote no list of peers
   void initPrefersTheIntactMetadataOfTheOnlyMasterToABackup(boolean listed) throws Exception {
     String init = "init --address 127.0.0.1 --disk /dev/sdb --master-disk /dev/sdc";
-    run(init);
+    machine.runAshlar(init);
     backUp();
     Path directory = host.master(machine.terminal).dir();
     if (listed) {
       new PeerFile(1, List.of()).write(directory);
     }
     reinstall();
-    run(init);
+    machine.runAshlar(init);
     assertEquals(directory, host.master(machine.terminal).dir());
     assertFalse(machine.facts.containsKey("held"));
   }
@@ -399,21 +350,21 @@ class InterruptedPlansTest {
   @Test
   void initStartsOneOfSeveralMastersAgainOnlyWithTheirCa() throws Exception {
     String init = "init --address 127.0.0.1 --disk /dev/sdb --master-disk /dev/sdc";
-    run(init);
+    machine.runAshlar(init);
     backUp();
     Path directory = host.master(machine.terminal).dir();
     new PeerFile(1, List.of(new PeerFile.Entry(new Peer("h2-0000", "", ""), null)))
         .write(directory);
-    addHost("h2");
+    machine.addHost("h2");
     machine.facts.put("member h2-0000", "h2");
     copy(host.ca, host.path("/../ca"));
     reinstall();
     machine.delete(host.ca);
     assertRefused(init);
     machine.facts.remove("running h2 " + Host.MASTER_UNIT);
-    assertThrows(FailedException.class, () -> run(init + " --ca /../ca"));
-    addHost("h2");
-    run("init");
+    assertThrows(FailedException.class, () -> machine.runAshlar(init + " --ca /../ca"));
+    machine.addHost("h2");
+    machine.runAshlar("init");
     assertEquals(directory, host.master(machine.terminal).dir());
     assertFalse(machine.facts.containsKey("held"));
   }
@@ -421,7 +372,7 @@ class InterruptedPlansTest {
   @Test
   void joinKeepsAMasterThatVotesInAnotherMajorityOrCluster() throws Exception {
     String join = invite(false);
-    run(join);
+    machine.runAshlar(join);
     MasterConfig master = host.master(machine.terminal);
     machine.facts.remove("member " + master.name());
     machine.facts.put("rival " + master.name(), "h1");
@@ -434,14 +385,14 @@ class InterruptedPlansTest {
   @Test
   @Tag("slow")
   void initReplacesAMasterOnlyIfItsLogAndItsClusterAreGone() throws Exception {
-    run("init --address 127.0.0.1 --disk /dev/sdb");
+    machine.runAshlar("init --address 127.0.0.1 --disk /dev/sdb");
     backUp();
     String replace = "init --master-disk /dev/sdc";
     host.run("systemctl", "stop", Host.MASTER_UNIT);
     assertRefused(replace);
     machine.delete(host.master(machine.terminal).dir());
-    addHost("h2");
-    addHost("h3");
+    machine.addHost("h2");
+    machine.addHost("h3");
     machine.facts.putAll(Map.of("member h2-0000", "h2", "member h3-0000", "h3"));
     assertRefused(replace + " --servers 127.0.0.2");
     machine.facts.keySet().removeIf(key -> key.matches("running h[23].*"));
@@ -459,15 +410,15 @@ class InterruptedPlansTest {
       })
   void initAfterAPurgeDoesNotReviveAClusterWithoutItsDisks(String disks) throws Exception {
     String init = "init --address 127.0.0.1 " + disks;
-    run(init);
+    machine.runAshlar(init);
     Path old = host.master(machine.terminal).dir();
     purge("/dev/sdb", "/dev/sdc", "/srv/disk");
 
     assertTrue(assertRefused(init).contains("'ashlar leave --force'"));
 
-    run("leave --force");
+    machine.runAshlar("leave --force");
     machine.facts.keySet().removeIf(key -> key.matches("(server|disk) .*"));
-    run(init);
+    machine.runAshlar(init);
     assertNotEquals(old.getFileName(), host.master(machine.terminal).dir().getFileName());
     assertEquals(!disks.contains("--master-disk"), Files.exists(old.resolve("raft")));
   }
@@ -475,17 +426,17 @@ class InterruptedPlansTest {
   @Test
   void initWithSomeErasedDisksLetsTheOperatorChoose() throws Exception {
     String init = "init --address 127.0.0.1 --disk /dev/sdb --disk /dev/sdc";
-    run(init);
+    machine.runAshlar(init);
     Path directory = host.master(machine.terminal).dir();
     Path erased = host.requireServer(machine.terminal).disks().getFirst().path();
     purge("/dev/sdb");
     machine.facts.put("state " + erased, "failed");
 
     assertTrue(assertRefused(init).contains("'ashlar init' without disks"));
-    run("init");
-    run("leave --force");
+    machine.runAshlar("init");
+    machine.runAshlar("leave --force");
     assertTrue(assertRefused(init).contains("wipefs --all " + host.path("/dev/sdc")));
-    run("init --address 127.0.0.1 --disk /dev/sdc");
+    machine.runAshlar("init --address 127.0.0.1 --disk /dev/sdc");
 
     assertEquals(directory, host.master(machine.terminal).dir());
   }
@@ -494,7 +445,7 @@ class InterruptedPlansTest {
   @ValueSource(strings = {"", "master.conf", "chunk-server.conf"})
   void initRefusesBlankAndForeignDisksBesideALeftoverConfiguration(String deleted)
       throws Exception {
-    run("init --address 127.0.0.1 --disk /dev/sdb");
+    machine.runAshlar("init --address 127.0.0.1 --disk /dev/sdb");
     new PeerFile(1, List.of()).write(host.master(machine.terminal).dir());
     purge("/dev/sdb");
     if (!deleted.isEmpty()) {
@@ -512,18 +463,18 @@ class InterruptedPlansTest {
   @Test
   void newClusterForgetsTheMastersOfAnEarlierOne() throws Exception {
     host.write(host.knownMasters, "127.0.0.2:7420");
-    run("init --address 127.0.0.1 --disk /dev/sdb");
+    machine.runAshlar("init --address 127.0.0.1 --disk /dev/sdb");
     assertFalse(Files.exists(host.knownMasters));
   }
 
   @Test
   void joinAfterAPurgeNamesErasedDisksAndRefusesAnotherCluster() throws Exception {
     String join = invite(false);
-    run(join);
+    machine.runAshlar(join);
     Path erased = host.requireServer(machine.terminal).disks().getFirst().path();
     purge("/dev/sdb");
 
-    run(join + " --dry-run");
+    machine.runAshlar(join + " --dry-run");
     assertTrue(machine.warnings.toString(StandardCharsets.UTF_8).contains(erased.toString()));
 
     new PeerFile(2, List.of()).write(host.master(machine.terminal).dir());
@@ -547,7 +498,7 @@ class InterruptedPlansTest {
 
   @Test
   void initRefusesDisksWithoutABackup() throws Exception {
-    run("init --address 127.0.0.1 --disk /dev/sdb");
+    machine.runAshlar("init --address 127.0.0.1 --disk /dev/sdb");
     reinstall();
     assertRefused("init --address 127.0.0.1 --disk /dev/sdc --disk /dev/sdb");
   }
@@ -555,7 +506,7 @@ class InterruptedPlansTest {
   @Test
   void reinstalledHostAdoptsItsDisks() throws Exception {
     String join = invite(false);
-    run(join);
+    machine.runAshlar(join);
     reinstall();
     interruptEverywhere(join);
     assertEquals(Map.of(), machine.all("foreign-owner"));
@@ -565,7 +516,7 @@ class InterruptedPlansTest {
 
   /** Admits a disk that opens after 10 minutes, and makes progress until the given minute. */
   private void admitOpeningDisk(int lastProgress) throws Exception {
-    run("init --address 127.0.0.1 --disk /dev/sdb");
+    machine.runAshlar("init --address 127.0.0.1 --disk /dev/sdb");
     List<DiskDir> disks = host.requireServer(machine.terminal).disks();
     String state = "state " + disks.getFirst().path();
     machine.facts.put(state, "opening");
@@ -616,7 +567,7 @@ class InterruptedPlansTest {
     machine.facts.put("disk-id", FakeCluster.diskId("h4", "/data"));
     assertRefused("disk add /dev/sdc");
     machine.facts.remove("disk-id");
-    run("disk add /dev/sdc");
+    machine.runAshlar("disk add /dev/sdc");
     assertEquals(2, machine.all("disk h1").size());
     assertTrue(Files.readString(host.fstab).contains("UUID=0123abcd-0000"));
   }
@@ -625,7 +576,7 @@ class InterruptedPlansTest {
   @Tag("slow")
   void repeatedJoinReplacesAMasterThatWasRemovedOrStopped() throws Exception {
     String join = invite(false) + " --master-disk /dev/sdd";
-    run(join);
+    machine.runAshlar(join);
     Path removed = host.master(machine.terminal).dir();
     machine.facts.remove("member " + removed.getFileName());
     interruptEverywhere("join /invitation");
@@ -635,7 +586,7 @@ class InterruptedPlansTest {
     assertEquals(List.of("h1", "h2", "h3"), voters());
 
     host.run("systemctl", "stop", Host.MASTER_UNIT);
-    run(join);
+    machine.runAshlar(join);
     assertFalse(machine.facts.containsKey("member " + second.getFileName()));
     assertEquals(List.of("h1", "h2", "h3"), voters());
   }
@@ -658,7 +609,7 @@ class InterruptedPlansTest {
   @Test
   void readdressNamesAnAddressWithoutAMaster() throws Exception {
     joinFourHosts(false);
-    run("readdress 127.0.0.2 127.0.0.77 --address 127.0.0.1");
+    machine.runAshlar("readdress 127.0.0.2 127.0.0.77 --address 127.0.0.1");
     assertEquals(
         1,
         machine
@@ -699,7 +650,7 @@ class InterruptedPlansTest {
   /** Returns the message. */
   private String assertRefused(String command) throws Exception {
     List<String> before = state();
-    FailedException refusal = assertThrows(FailedException.class, () -> run(command));
+    FailedException refusal = assertThrows(FailedException.class, () -> machine.runAshlar(command));
     assertEquals(before, state());
     return refusal.getMessage();
   }
@@ -708,7 +659,7 @@ class InterruptedPlansTest {
   private void interruptEverywhere(String command) throws Exception {
     Map<String, String> facts = Map.copyOf(machine.facts);
     copy(root, saved);
-    run(command);
+    machine.runAshlar(command);
     List<String> expected = state();
     for (int effects = 0; ; effects++) {
       copy(saved, root);
@@ -716,13 +667,13 @@ class InterruptedPlansTest {
       machine.facts.putAll(facts);
       machine.killAfter(effects);
       try {
-        run(command);
+        machine.runAshlar(command);
         machine.killAfter(-1);
         assertTrue(effects > 0);
         return;
       } catch (FakeMachine.Killed killed) {
         String when = "killed before: " + killed.getMessage();
-        assertDoesNotThrow(() -> run(command), when);
+        assertDoesNotThrow(() -> machine.runAshlar(command), when);
         List<String> actual = state();
         assertEquals(difference(expected, actual), difference(actual, expected), when);
       }
@@ -735,33 +686,10 @@ class InterruptedPlansTest {
     return rest;
   }
 
-  /** Runs a command line whose absolute paths are those of the modelled host. */
-  private void run(String line) throws Exception {
-    List<String> words =
-        Stream.of(line.split(" ", -1))
-            .map(word -> word.startsWith("/") ? host.path(word).toString() : word)
-            .toList();
-    CliCommand command =
-        switch (words.getFirst()) {
-          case "init" -> new InitCommand(host);
-          case "join" -> new JoinCommand(host);
-          case "leave" -> new LeaveCommand(host);
-          case "readdress" -> new ReaddressCommand(host, Duration.ZERO);
-          case "cluster" -> new ClusterCommand(host);
-          case "recover" -> new RecoverCommand(host, null);
-          default -> new DiskCommand(new DiskActions(host, Duration.ZERO).actions());
-        };
-    assertEquals(
-        0,
-        command.run(
-            new Invocation(
-                Program.parse(command, words.subList(1, words.size())), machine.terminal)));
-  }
-
   /** Models a cluster of h2 and h3, and returns the command with which h1 joins it. */
   private String invite(boolean encrypted) throws IOException {
-    addHost("h2");
-    addHost("h3");
+    machine.addHost("h2");
+    machine.addHost("h3");
     machine.facts.putAll(Map.of("member h2-0000", "h2", "policy", "mirror-2"));
     Path ca = Files.createDirectory(root.resolveSibling("ca"));
     machine.createCa(ca);
@@ -777,22 +705,8 @@ class InterruptedPlansTest {
 
   /** Makes h1 one of the three members of a cluster, in which h4 has a spare master. */
   private void joinFourHosts(boolean encrypted) throws Exception {
-    run(invite(encrypted));
-    addHost("h4");
-  }
-
-  private void addHost(String name) {
-    machine.facts.putAll(
-        Map.of(
-            "master " + name,
-            name + "-0000",
-            "server " + name,
-            "active",
-            "disk " + name + " /data",
-            "active"));
-    for (String unit : List.of(Host.MASTER_UNIT, Host.SERVER_UNIT, Host.CLIENTS_UNIT)) {
-      machine.facts.put("running " + name + " " + unit, "");
-    }
+    machine.runAshlar(invite(encrypted));
+    machine.addHost("h4");
   }
 
   private List<String> voters() {
