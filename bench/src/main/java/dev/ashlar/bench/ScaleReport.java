@@ -39,6 +39,12 @@ record ScaleReport(
   private static final double RESIDENT_NOISE_MIB = 32;
 
   /**
+   * A restore replays the archive's log since the last base. That log may be empty or have its full
+   * length at any size of the cluster, and two slow cores need this long for a full one.
+   */
+  private static final double REPLAY_NOISE_SECONDS = 15;
+
+  /**
    * One figure of one step.
    *
    * @param noise the difference between two runs that means nothing, in the figure's unit
@@ -63,10 +69,10 @@ record ScaleReport(
           new Cost("fsck", "cluster-cpu-s", 1),
           new Cost("backup", "s", 1),
           new Cost("backup", "MB", 0),
-          new Cost("restore-test", "s", 1),
+          new Cost("restore-test", "s", REPLAY_NOISE_SECONDS),
           new Cost("restore-test", "archive-MB", 1),
-          new Cost("recovery", "restore-s", 1),
-          new Cost("recovery", "s", 3),
+          new Cost("recovery", "restore-s", REPLAY_NOISE_SECONDS),
+          new Cost("recovery", "s", REPLAY_NOISE_SECONDS + 3),
           new Cost("idle", "cluster-%-of-a-core", 2),
           new Cost("idle", "written-MB/s", 0.05),
           new Cost("day", "cpu-s", 2000),

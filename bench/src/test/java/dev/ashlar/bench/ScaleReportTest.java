@@ -63,6 +63,15 @@ final class ScaleReportTest {
   }
 
   @Test
+  void theLengthOfTheArchivedLogIsNoGrowth() {
+    // Only the cluster in the middle has just written a base, so it has nothing to replay.
+    assertEquals(List.of(), check("restore-test", restore(17), restore(4.7), restore(26)));
+    assertEquals(
+        List.of("restore-test s grows faster than the data: from 6.00 to 303.00"),
+        check("restore-test", restore(3), restore(6), restore(303)));
+  }
+
+  @Test
   void memoryBeyondTheGuideFailsAtEitherSizeAndWhenExtrapolated() {
     String step = ProcessKind.MOUNT.step();
     assertEquals(List.of(), check(step, memory(200, 20), memory(400, 21)));
@@ -125,6 +134,10 @@ final class ScaleReportTest {
 
   private static Result seconds(double seconds) {
     return Result.of("").with("s", seconds);
+  }
+
+  private static Result restore(double seconds) {
+    return seconds(seconds).with("archive-MB", 1);
   }
 
   private static Result memory(double peakMib, double liveMib) {
