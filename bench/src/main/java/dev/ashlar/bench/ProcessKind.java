@@ -7,7 +7,7 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 enum ProcessKind {
   MASTER("Master", 512),
-  MAINTENANCE("The master's maintenance process", 320),
+  MAINTENANCE("The master's maintenance process", 512),
   CHUNK_SERVER("Chunk server", 1536),
   NBD_GATEWAY("NBD gateway", 1024),
   S3_GATEWAY("S3 gateway", 512),
