@@ -39,8 +39,8 @@ record ScaleReport(
   private static final double RESIDENT_NOISE_MIB = 32;
 
   /**
-   * A restore replays the archive's log since the last base. That log may be empty or have its full
-   * length at any size of the cluster, and two slow cores need this long for a full one.
+   * A restore replays the archive's log since the last base. Even in a nearly empty cluster, that
+   * log has between 0 and 1 MiB, and two slow cores need about this long for 1 MiB.
    */
   private static final double REPLAY_NOISE_SECONDS = 15;
 
