@@ -40,7 +40,7 @@ record ScaleReport(
 
   /**
    * A restore replays the archive's log since the last base. Even in a nearly empty cluster, that
-   * log has between 0 and 1 MiB, and two slow cores need about this long for 1 MiB.
+   * log has between 0 and 1 MiB. Restores of small clusters vary by up to this much on two cores.
    */
   private static final double REPLAY_NOISE_SECONDS = 15;
 

@@ -64,7 +64,7 @@ final class ScaleReportTest {
 
   @Test
   void theLengthOfTheArchivedLogIsNoGrowth() {
-    // Only the cluster in the middle has just written a base, so it has nothing to replay.
+    // Measured times. The nearly empty cluster took longer than the next size.
     assertEquals(List.of(), check("restore-test", restore(17), restore(4.7), restore(26)));
     assertEquals(
         List.of("restore-test s grows faster than the data: from 6.00 to 303.00"),
