@@ -1,6 +1,5 @@
 package dev.ashlar.bench;
 
-import dev.ashlar.linux.Errno;
 import dev.ashlar.mount.block.LoopDriver;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -23,6 +22,7 @@ final class DiskModel implements LoopDriver.Disk {
   private static final long BYTES_PER_MICROSECOND = 180;
   private static final long NEAR_BYTES = 1 << 20;
   private static final int CACHED_REGIONS = 32;
+  private static final int ZEROS_PER_WRITE = 1 << 20;
 
   /** A shorter pause is the cost of FUSE and of waking up, and does not count as idle time. */
   private static final long OVERHEAD_NS = 300_000;
@@ -43,23 +43,37 @@ final class DiskModel implements LoopDriver.Disk {
     }
   }
 
+  /** Frees a range of the image, which then reads as zeros. */
+  @FunctionalInterface
+  interface HolePuncher {
+    void punch(long offset, long length);
+  }
+
   private final FileChannel image;
+  private final HolePuncher holes;
 
   /** The end of the last write to each cached region. */
   private final List<Long> regions = new ArrayList<>();
 
   private volatile Counters counters = Counters.ZERO;
   private volatile int slowdown = 1;
+  private volatile boolean trimming;
   private long head;
   private long idleAtNs = System.nanoTime();
 
-  DiskModel(FileChannel image) {
+  DiskModel(FileChannel image, HolePuncher holes) {
     this.image = image;
+    this.holes = holes;
   }
 
   /** Makes every later request take this many times as long. */
   void setSlowdown(int factor) {
     slowdown = factor;
+  }
+
+  /** While this is set, a discard frees its range of the image and takes no time. */
+  void setTrimming(boolean trimming) {
+    this.trimming = trimming;
   }
 
   Counters counters() {
@@ -97,10 +111,16 @@ final class DiskModel implements LoopDriver.Disk {
     spend(0, 0, length, 0);
   }
 
-  /** A hard disk cannot discard, so the kernel writes zeros where it needs them. */
+  /** A hard disk cannot discard, so the zeros that the kernel asks for cost a write. */
   @Override
-  public void discard(long offset, long length) {
-    throw new Errno(Errno.EOPNOTSUPP, "discard");
+  public synchronized void discard(long offset, long length) throws IOException {
+    if (trimming) {
+      holes.punch(offset, length);
+      return;
+    }
+    for (long done = 0; done < length; done += ZEROS_PER_WRITE) {
+      write(offset + done, ByteBuffer.allocate((int) Math.min(ZEROS_PER_WRITE, length - done)));
+    }
   }
 
   @Override

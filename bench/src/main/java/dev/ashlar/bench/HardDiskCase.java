@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -49,9 +50,7 @@ final class HardDiskCase implements AutoCloseable {
 
   private final Settings settings;
 
-  /** By mount point. */
-  private final Map<Path, DiskModel> disks = new LinkedHashMap<>();
-
+  private final List<ModelledDisk> disks = new ArrayList<>();
   private final HostCluster cluster;
   private final BenchGateway gateway;
 
@@ -74,8 +73,7 @@ final class HardDiskCase implements AutoCloseable {
             (hosts, host) -> {
               for (int disk = 1; disk <= HostCluster.DISKS_PER_HOST; disk++) {
                 Path point = hosts.disk(host, disk);
-                disks.put(
-                    point, ModelledDisk.attach(hosts, point, diskBytes, /* ext4= */ true).model());
+                disks.add(ModelledDisk.attach(hosts, point, diskBytes, /* ext4= */ true));
               }
               String option = "--ssd=" + hosts.disk(host, 1).resolveSibling("ssd") + "=" + SSD_SIZE;
               return new HostCluster.Host(List.of(), ssd ? List.of(option) : List.of());
@@ -146,8 +144,10 @@ final class HardDiskCase implements AutoCloseable {
       for (VolumeJob job : VolumeJob.values()) {
         out.accept(run(job, "--runtime=" + settings.seconds()));
       }
+      trim(disks);
     }
     gateway.fio("fill", VOLUME, VolumeJob.WRITE.options() + " " + SPARES_USED_UP);
+    trim(disks);
     for (VolumeJob job :
         List.of(VolumeJob.WRITE, VolumeJob.FLUSHED_LARGE_WRITE, VolumeJob.FLUSHED_SMALL_WRITE)) {
       out.accept(run(job.title() + ", no spares", job, "--runtime=" + settings.seconds()));
@@ -200,7 +200,6 @@ final class HardDiskCase implements AutoCloseable {
 
   /** Runs jobs before and after one disk becomes slow. The first includes the time to notice it. */
   void besideSlowDisk(Consumer<Result> out) throws IOException, InterruptedException {
-    String limit = "--time_based --runtime=" + settings.seconds();
     Map<VolumeJob, Double> usual = new LinkedHashMap<>();
     for (VolumeJob job :
         List.of(
@@ -209,12 +208,13 @@ final class HardDiskCase implements AutoCloseable {
             VolumeJob.RANDOM_READ,
             VolumeJob.FLUSHED_LARGE_WRITE,
             VolumeJob.FLUSHED_SMALL_WRITE)) {
-      usual.put(job, run(job, limit).figure("MB/s"));
+      usual.put(job, run(job, wholeTime(job)).figure("MB/s"));
     }
     BiConsumer<VolumeJob, Result> report =
         (job, result) ->
             out.accept(result.with("ratio", result.figure("MB/s") / usual.getOrDefault(job, 0.0)));
-    DiskModel slow = disks.values().iterator().next();
+    trim(disks);
+    DiskModel slow = disks.getFirst().model();
     slow.setSlowdown(SLOWDOWN);
     try {
       report.accept(
@@ -224,12 +224,18 @@ final class HardDiskCase implements AutoCloseable {
               VolumeJob.WRITE,
               "--time_based --runtime=" + NOTICE_SECONDS));
       for (VolumeJob job : usual.keySet()) {
-        report.accept(job, run(job.title() + ", slow disk", job, limit));
+        trim(disks.subList(1, disks.size()));
+        report.accept(job, run(job.title() + ", slow disk", job, wholeTime(job)));
       }
     } finally {
       slow.setSlowdown(1);
     }
     cluster.run("wait-healthy", "--timeout=15m");
+  }
+
+  /** Repeats a job until its time is up, unless a second pass would find its data cached. */
+  private String wholeTime(VolumeJob job) {
+    return (job.isCold() ? "" : "--time_based ") + "--runtime=" + settings.seconds();
   }
 
   /**
@@ -260,12 +266,20 @@ final class HardDiskCase implements AutoCloseable {
   }
 
   Counters counters() {
-    return disks.values().stream().map(DiskModel::counters).reduce(Counters.ZERO, Counters::plus);
+    return disks.stream()
+        .map(disk -> disk.model().counters())
+        .reduce(Counters.ZERO, Counters::plus);
+  }
+
+  private void trim(List<ModelledDisk> which) throws IOException {
+    for (ModelledDisk disk : which) {
+      disk.trim(cluster);
+    }
   }
 
   private void evict() throws IOException {
-    for (Path disk : disks.keySet()) {
-      cluster.evict(disk);
+    for (ModelledDisk disk : disks) {
+      cluster.evict(disk.point());
     }
   }
 

@@ -54,7 +54,8 @@ public final class Main {
              ashlar bench mount [OPTIONS]          measure a FUSE mount; needs fio
              ashlar bench volume-fsync mount-fsync only their 4 KiB write and flush, --repeat times
              ashlar bench mappings [OPTIONS]       measure the memory of many mapped volumes; needs root and fio
-             ashlar bench hard-disks [OPTIONS]     measure a volume on modelled hard disks; needs root and fio
+             ashlar bench hard-disks [OPTIONS]     measure a volume on modelled hard disks; needs root, fio and
+                                                   about 16 GiB in /dev/shm
              ashlar bench hard-disk-rebuild        measure rebuilds on them, of files that --threads writers have stored
              ashlar bench hard-disk-aging          measure reads on them before and after --writes random writes, and after idling
              ashlar bench slow-network [OPTIONS]   measure a remote client and a rebuild on limited links; needs root and fio

@@ -3,6 +3,7 @@ package dev.ashlar.bench;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.MountEntry;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.block.LoopDriver;
@@ -18,7 +19,7 @@ import java.util.UUID;
  * so must leave all I/O on it to child processes: a thread that waits for its own process cannot be
  * killed.
  */
-record ModelledDisk(DiskModel model, Path device) {
+record ModelledDisk(DiskModel model, Path device, Path image, Path point) {
   /**
    * @param point an empty directory
    * @param ext4 whether the disk is formatted and mounted there
@@ -36,7 +37,12 @@ record ModelledDisk(DiskModel model, Path device) {
     }
     FileChannel file = FileChannel.open(image, READ, WRITE);
     owner.own(file);
-    DiskModel model = new DiskModel(file);
+    int descriptor = Libc.open(image, Libc.O_RDWR | Libc.O_CLOEXEC, 0);
+    owner.own(() -> Libc.close(descriptor));
+    int punchHole = Libc.FALLOC_PUNCH_HOLE | Libc.FALLOC_KEEP_SIZE;
+    DiskModel model =
+        new DiskModel(
+            file, (offset, length) -> Libc.fallocate(descriptor, punchHole, offset, length));
     String label = "ashlar-bench-" + UUID.randomUUID();
     LoopDriver.attach(label, model, bytes, false, point, () -> {});
     LocalDevice device = LocalDevice.find(label).orElseThrow();
@@ -52,6 +58,19 @@ record ModelledDisk(DiskModel model, Path device) {
       });
       owner.execute(List.of("mount", "-o", "noinit_itable", device.path().toString(), real));
     }
-    return new ModelledDisk(model, device.path());
+    return new ModelledDisk(model, device.path(), image, point);
+  }
+
+  /**
+   * Frees the memory that deleted files take in the image. ext4 prefers blocks that it has not used
+   * yet, so the image otherwise grows by every byte that is written.
+   */
+  void trim(Testbed owner) throws IOException {
+    model.setTrimming(true);
+    try {
+      owner.execute(List.of("fstrim", "--minimum=1M", point.toString()));
+    } finally {
+      model.setTrimming(false);
+    }
   }
 }

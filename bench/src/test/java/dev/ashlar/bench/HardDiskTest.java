@@ -1,12 +1,15 @@
 package dev.ashlar.bench;
 
 import static org.junit.jupiter.api.Assertions.assertAll;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.fail;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.bench.DiskModel.Counters;
+import dev.ashlar.linux.Libc;
 import dev.ashlar.testing.JavaProcess;
 import dev.ashlar.testing.Ports;
 import java.io.IOException;
@@ -17,6 +20,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -51,10 +55,14 @@ final class HardDiskTest {
           new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 300, 4, 80),
           new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 64, 8, 4.5));
 
-  private static Settings settings(Path dir) throws IOException {
+  private static void assumeSupported() {
     assumeTrue(
         (HardDiskCase.isSupported() && Fio.isInstalled()) || "true".equals(System.getenv("CI")),
         "needs root, FUSE, loop devices and fio");
+  }
+
+  private static Settings settings(Path dir) throws IOException {
+    assumeSupported();
     // The probe times the disks, which an overloaded machine distorts.
     String program =
         JavaProcess.writeScript(dir.resolve("ashlar"), "-Dashlar.hardDisks=true").toString();
@@ -109,6 +117,35 @@ final class HardDiskTest {
     }
   }
 
+  /** The images are in memory, which a long benchmark would otherwise use up. */
+  @Test
+  @Tag("slow")
+  void aTrimFreesTheMemoryOfDeletedFiles(@TempDir Path dir) throws Exception {
+    assumeSupported();
+    try (Testbed owner =
+        new Testbed(dir.resolve("testbed")) {
+          @Override
+          Map<String, String> environment() {
+            return Map.of();
+          }
+        }) {
+      Leftovers.add(owner);
+      ModelledDisk disk =
+          ModelledDisk.attach(owner, owner.dir.resolve("disk"), 1L << 30, /* ext4= */ true);
+      String writeAndDelete =
+          "cd \"$0\" && head -c 64M /dev/urandom >file && sync -f . && rm file && sync -f .";
+      owner.execute(List.of("bash", "-c", writeAndDelete, disk.point().toString()));
+      long sectorsBefore = Libc.stat(disk.image()).blocks();
+      long writtenBefore = disk.model().counters().writtenBytes();
+
+      disk.trim(owner);
+
+      long freed = 512 * (sectorsBefore - Libc.stat(disk.image()).blocks());
+      assertTrue(freed >= 60 * MIB, () -> freed + " bytes were freed");
+      assertTrue(disk.model().counters().writtenBytes() - writtenBefore < MIB);
+    }
+  }
+
   private static void assertWithin(List<Bound> bounds, HardDiskCase disks) throws Exception {
     List<Executable> checks = new ArrayList<>();
     for (Bound bound : bounds) {
@@ -124,11 +161,31 @@ final class HardDiskTest {
   }
 
   @Test
+  void aDiscardCostsAWriteOfZerosExceptDuringATrim(@TempDir Path dir) throws Exception {
+    Path file = Files.write(dir.resolve("image"), new byte[] {1, 2, 3, 4});
+    List<List<Long>> holes = new ArrayList<>();
+    try (FileChannel image =
+        FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+      DiskModel disk = new DiskModel(image, (offset, length) -> holes.add(List.of(offset, length)));
+      disk.discard(1, 2);
+      assertArrayEquals(new byte[] {1, 0, 0, 4}, Files.readAllBytes(file));
+      Counters charged = disk.counters();
+      assertEquals(2, charged.writtenBytes());
+      assertEquals(List.of(), holes);
+
+      disk.setTrimming(true);
+      disk.discard(MIB, 3L * MIB);
+      assertEquals(List.of(List.of((long) MIB, 3L * MIB)), holes);
+      assertEquals(charged, disk.counters());
+    }
+  }
+
+  @Test
   void distantReadsAndFlushedRegionsCostASeekEach(@TempDir Path dir) throws Exception {
     Path file = Files.createFile(dir.resolve("image"));
     try (FileChannel image =
         FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-      DiskModel disk = new DiskModel(image);
+      DiskModel disk = new DiskModel(image, (_, _) -> fail("Nothing was discarded"));
       for (int offset : new int[] {0, 10 * MIB, 180, 10 * MIB + 180}) {
         disk.write(offset, ByteBuffer.allocate(180));
       }
