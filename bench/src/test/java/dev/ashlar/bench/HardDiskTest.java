@@ -185,7 +185,7 @@ final class HardDiskTest {
     Path file = Files.createFile(dir.resolve("image"));
     try (FileChannel image =
         FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-      DiskModel disk = new DiskModel(image, (_, _) -> fail("Nothing was discarded"));
+      DiskModel disk = new DiskModel(image, (_, _) -> fail("Unexpected discard"));
       for (int offset : new int[] {0, 10 * MIB, 180, 10 * MIB + 180}) {
         disk.write(offset, ByteBuffer.allocate(180));
       }
