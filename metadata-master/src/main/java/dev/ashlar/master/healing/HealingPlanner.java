@@ -256,7 +256,7 @@ public final class HealingPlanner {
     return new Plan(
         commands,
         tasks,
-        totals(topology, OpenLosses.read(t)),
+        totals(topology, OpenLosses.read(t, scans)),
         spaceWait.filter(stalls.found(), advancing, nowNs),
         movement(degraded, topology),
         settled);

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Retention;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 
 /**
@@ -21,8 +22,18 @@ record OpenLosses(long chunks, List<Long> files) {
   /** So many are checked for a file that uses them. The others count without that. */
   private static final int MAX_EXAMINED = 1_000;
 
-  static OpenLosses read(Tables t) {
-    List<byte[]> keys = t.keys(Table.OPEN_LOSSES.key(), MAX_COUNTED);
+  /**
+   * @param scans by group. A scan from before a chunk's salvage still counts that chunk as lost, so
+   *     it is left out here
+   */
+  static OpenLosses read(Tables t, Map<Long, GroupScan> scans) {
+    List<byte[]> keys =
+        t.keys(Table.OPEN_LOSSES.key(), MAX_COUNTED).stream()
+            .filter(key -> {
+              GroupScan scan = scans.get(Keys.number(key, 0));
+              return scan == null || !scan.tally().lostChunks.contains(Keys.number(key, 1));
+            })
+            .toList();
     long unused = 0;
     Set<Long> files = new LinkedHashSet<>();
     for (byte[] key : keys.subList(0, Math.min(keys.size(), MAX_EXAMINED))) {

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.protocol.BlockLayout;
 import java.util.EnumMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -16,6 +17,7 @@ import java.util.TreeMap;
 /** The totals of one scan over the chunks of a placement group. */
 final class ScanTotals {
   static final int MAX_LOST_INODES = 100;
+  private static final int MAX_LOST_CHUNKS = 100;
 
   long degraded;
   long critical;
@@ -57,6 +59,9 @@ final class ScanTotals {
   /** By slot, the blocks that are {@link ChunkHealth#deferred}. */
   final Map<Integer, Blocks> deferred = new TreeMap<>();
 
+  /** The ids of the first chunks that {@link #lost} counts. */
+  final Set<Long> lostChunks = new HashSet<>();
+
   final Set<Long> lostInodes = new LinkedHashSet<>();
   final Map<UnreadableData.Kind, UnreadableData> unreadable = new LinkedHashMap<>();
   private final Map<Purpose, Long> blocks = new EnumMap<>(Purpose.class);
@@ -85,6 +90,9 @@ final class ScanTotals {
     }
     if (chunk.lost(group)) {
       lost++;
+      if (lostChunks.size() < MAX_LOST_CHUNKS) {
+        lostChunks.add(chunk.row().chunk());
+      }
       if (lostInodes.size() < MAX_LOST_INODES) {
         lostInodes.addAll(
             new Retention(tables).users(group.group.id(), chunk.row().chunk(), MAX_LOST_INODES));

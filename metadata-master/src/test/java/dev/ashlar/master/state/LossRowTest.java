@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.healing.HealingPlanner;
 import dev.ashlar.master.healing.LossPatrol;
+import dev.ashlar.master.healing.UnreadableData;
 import dev.ashlar.master.health.LossAnalysis;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.PlacementSettings;
@@ -164,6 +165,27 @@ final class LossRowTest {
   }
 
   @Test
+  void aChunkThatIsSalvagedBetweenTwoScansCountsOnce() {
+    var planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT, PlacementSettings.DEFAULT);
+    List<LogCommand.DiskBlock> blocks =
+        IntStream.range(0, 3).mapToObj(i -> new LogCommand.DiskBlock(1, key(i), disk(i))).toList();
+    StateFixture.done(world.apply(new LogCommand.BlocksMissing(blocks)));
+    assertOneLostChunk(totals(planner, 0));
+
+    salvaged(0, 2);
+    salvaged(2, 2);
+    assertEquals(1, openLosses());
+    assertOneLostChunk(totals(planner, 1));
+    assertOneLostChunk(totals(planner, TimeUnit.MINUTES.toNanos(1)));
+  }
+
+  private static void assertOneLostChunk(HealingPlanner.Totals totals) {
+    assertEquals(1, totals.lost());
+    assertEquals(List.of(1L), totals.unreadable().stream().map(UnreadableData::chunks).toList());
+    assertEquals(1, totals.lostInodes().size());
+  }
+
+  @Test
   void parityIsNeededWhileADataBlockLacksSlicesThatItSupplies() {
     salvaged(0, 2);
     salvaged(2, 1);
@@ -261,9 +283,13 @@ final class LossRowTest {
   }
 
   private HealingPlanner.Totals totals() {
-    var planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT, PlacementSettings.DEFAULT);
+    return totals(new HealingPlanner(HealingPlanner.Limits.DEFAULT, PlacementSettings.DEFAULT), 0);
+  }
+
+  private HealingPlanner.Totals totals(HealingPlanner planner, long nowNs) {
     return world
-        .tables(t -> planner.plan(t, Topology.load(t), view, List.of(), _ -> false, _ -> false, 0))
+        .tables(
+            t -> planner.plan(t, Topology.load(t), view, List.of(), _ -> false, _ -> false, nowNs))
         .totals();
   }
 
