@@ -110,7 +110,10 @@ enum CauseRule {
   private static final List<HealthCode> OF_MISSING_HOSTS =
       List.of(REBUILD_STALLED, DRAIN_BLOCKED, SCRUB_OVERDUE, JOURNAL_STUCK);
 
-  /** The free space of an absent server does not count, and the other disks take its data. */
+  /**
+   * The free space of an absent server does not count, and the other disks take its data. A warning
+   * that has a count is severe, and remains a cause of its own.
+   */
   static final List<HealthCode> OF_LOST_SPACE =
       List.of(
           CLUSTER_FULL,
@@ -119,7 +122,6 @@ enum CauseRule {
           SSDS_NEARLY_FULL,
           SSDS_FILLING_UP,
           VOLUMES_OVERCOMMITTED,
-          DISK_FULL,
           DISK_NEARLY_FULL);
 
   private static final List<HealthCode> OUT_OF_SERVICE =
@@ -173,7 +175,7 @@ enum CauseRule {
       case MAINTENANCE, ABSENT_HOST ->
           ofDisks
               || other.isAnyOf(OF_MISSING_HOSTS)
-              || other.isAnyOf(OF_LOST_SPACE)
+              || (other.isAnyOf(OF_LOST_SPACE) && other.count() == 0)
               || JobBoard.waitsForHardware(other.reason());
       case FAILED_DISKS -> ofDisks || other.is(DATA_LOST);
       case AILING_DISK -> ofDisks && found.stream().anyMatch(root -> root.isAnyOf(OUT_OF_SERVICE));

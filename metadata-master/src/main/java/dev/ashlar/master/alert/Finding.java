@@ -11,8 +11,9 @@ import java.util.Collection;
  *
  * @param subject see {@link Problem#subject}
  * @param sinceMs has no meaning once the problem has ended
+ * @param count the {@link Problem#count} with which it was last reported
  */
-record Finding(HealthReason reason, String subject, long sinceMs, State state) {
+record Finding(HealthReason reason, String subject, long sinceMs, long count, State state) {
   /** A problem passes through these states in order, and is present again if it returns. */
   enum State {
     /** Health finds the problem at this moment. */
@@ -50,11 +51,12 @@ record Finding(HealthReason reason, String subject, long sinceMs, State state) {
         new HealthReason(event.code(), severity, event.message(), event.remedy()),
         event.subject(),
         event.timeMs(),
+        event.count(),
         hasEnded ? State.ENDED : State.UNSEEN);
   }
 
   Finding asDormant() {
-    return new Finding(reason, subject, sinceMs, State.DORMANT);
+    return new Finding(reason, subject, sinceMs, count, State.DORMANT);
   }
 
   boolean hasEnded() {

@@ -25,7 +25,8 @@ import java.util.stream.Stream;
  * Decides whether the events that wait for a target deserve a message, and what the message says.
  * The beginning or end of a cause is news, and so is that of any error. A warning that is only a
  * consequence is not: its events wait, and travel with the next message. The exceptions are a
- * consequence that makes the cause worse, and a server or master that stays away after its cause.
+ * consequence that makes the cause worse, and an absence or a shortage of space that outlasts its
+ * cause.
  */
 final class PendingNews {
   /** How long the news of a recovery waits for further problems that are about to end. */
@@ -129,7 +130,7 @@ final class PendingNews {
                 groups.stream()
                     .filter(this::hasBegun)
                     .map(group -> group.filter(each -> !each.hasEnded())),
-                lastingAbsences())
+                lastingConsequences())
             .map(group -> group.cause(locations))
             .sorted(Comparator.comparing(Cause::severity).reversed())
             .toList(),
@@ -181,28 +182,27 @@ final class PendingNews {
   private static boolean worsens(Group group, Finding warning, Event change) {
     long delayMs =
         change.timeMs() - group.roots().stream().mapToLong(Finding::sinceMs).max().orElseThrow();
-    boolean isSevereShortage = warning.isAnyOf(CauseRule.OF_LOST_SPACE) && change.count() > 0;
     // On three hosts, the absence of one always takes the last redundancy, so that is no news.
     return switch (group.rule()) {
-      case MAINTENANCE -> isSevereShortage;
+      case MAINTENANCE -> false;
       case ABSENT_HOST ->
-          isSevereShortage
-              || (warning.is(HealthCode.MASTER_DOWN) && delayMs > CauseGrouping.DETECTION_MS);
+          warning.is(HealthCode.MASTER_DOWN) && delayMs > CauseGrouping.DETECTION_MS;
       case null, default ->
           change.count() > 0 || (warning.isAnyOf(LOST_TOLERANCE) && delayMs > SETTLING_MS);
     };
   }
 
   /**
-   * The servers and masters that are still away although their cause has ended, such as a host that
-   * has not returned from its maintenance. Each is now a cause of its own.
+   * The absences and shortages of space that remain although their cause has ended, such as a host
+   * that has not returned from its maintenance. Each is now a cause of its own.
    */
-  private Stream<Group> lastingAbsences() {
+  private Stream<Group> lastingConsequences() {
     Set<Finding.Key> unexplained =
         groups.stream()
             .filter(group -> group.roots().stream().allMatch(Finding::hasEnded) && !hasBegun(group))
             .flatMap(group -> group.consequences().stream())
-            .filter(finding -> finding.isAnyOf(ABSENCES))
+            .filter(
+                finding -> finding.isAnyOf(ABSENCES) || finding.isAnyOf(CauseRule.OF_LOST_SPACE))
             .map(Finding::key)
             .collect(Collectors.toSet());
     return CauseGrouping.group(situation.findings(open), situation.locations()).stream()

@@ -34,15 +34,17 @@ public record Situation(
   }
 
   List<Finding> findings(List<Event> open) {
-    Map<Finding.Key, Long> sinceMs = new HashMap<>();
-    open.forEach(event -> sinceMs.put(Finding.Key.of(event), event.timeMs()));
+    Map<Finding.Key, Event> stored = new HashMap<>();
+    open.forEach(event -> stored.put(Finding.Key.of(event), event));
     return problems.stream()
         .map(problem -> {
           Finding.Key key = Finding.Key.of(problem);
+          Event event = stored.get(key);
           return new Finding(
               problem.reason(),
               key.subject(),
-              sinceMs.getOrDefault(key, timeMs),
+              event == null ? timeMs : event.timeMs(),
+              event == null ? problem.count() : event.count(),
               Finding.State.PRESENT);
         })
         .toList();

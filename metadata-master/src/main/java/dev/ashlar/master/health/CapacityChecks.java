@@ -25,8 +25,10 @@ public record CapacityChecks(
 
   /**
    * @param lacksDisks whether a class has no free space for want of disks, which has its own reason
+   * @param disksAreAway whether the space of some disks does not count at present. The warning then
+   *     counts as less severe, so that it is sent again if the whole cluster becomes as full
    */
-  public List<Problem> reasons(Predicate<Boolean> lacksDisks) {
+  public List<Problem> reasons(Predicate<Boolean> lacksDisks, boolean disksAreAway) {
     List<Problem> reasons = new ArrayList<>();
     for (boolean ssd : Stream.of(false, true).filter(lacksDisks.negate()).toList()) {
       long percent = usedPercent(ssd ? ssds : hardDisks);
@@ -39,7 +41,8 @@ public record CapacityChecks(
                     HealthCode.CLUSTER_NEARLY_FULL,
                     fill,
                     "Add disks, or delete files and snapshots");
-        reasons.add(nearlyFull.counting(percent >= SEVERELY_FULL_PERCENT ? 1 : 0));
+        int severeCount = disksAreAway ? 1 : 2;
+        reasons.add(nearlyFull.counting(percent >= SEVERELY_FULL_PERCENT ? severeCount : 0));
       }
       if (percent >= OVERCOMMITTED_PERCENT && overcommittedBytes(ssd) > 0) {
         reasons.add(

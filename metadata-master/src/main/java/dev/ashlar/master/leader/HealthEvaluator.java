@@ -23,6 +23,7 @@ import dev.ashlar.master.health.WriteChecks;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.SpaceHolders;
 import dev.ashlar.master.query.SpaceQueries;
@@ -199,7 +200,11 @@ public final class HealthEvaluator {
     MasterReply.Space space = metadata.read(t -> Topology.load(t).space(view));
     var capacity =
         new CapacityChecks(space, new SpaceQueries(topology, view).ssds().space(), volumes);
-    reasons.addAll(capacity.reasons(writes::lacksDisks));
+    boolean disksAreAway =
+        topology.disks().keySet().stream()
+            .map(disk -> view.disk(disk).health())
+            .anyMatch(health -> !health.inService() && health != Health.LOST);
+    reasons.addAll(capacity.reasons(writes::lacksDisks, disksAreAway));
     CapacityChecks.mentionAbsentServers(reasons);
     CapacityChecks.explain(
         reasons,

@@ -336,11 +336,31 @@ final class OneCauseOneAlertTest {
     assertEquals(List.of(), pass(600));
     assertEquals(List.of("Server h2 is not responding"), summaries());
     present.add(present.removeLast().counting(1));
-    assertEquals(2, onlyMessageIn(60).begun().getFirst().consequences().size());
+    assertEquals(List.of("CLUSTER_NEARLY_FULL"), begunIn(60));
     begin(HealthCode.CLUSTER_FULL);
     assertEquals(
         "Server h2 is not responding. CLUSTER_FULL",
         onlyMessageIn(60).begun().getFirst().headline());
+  }
+
+  @Test
+  void shortageOfSpaceThatOutlastsAnAbsenceIsSentWithItsNextStep() {
+    begin(SERVER_DOWN, "h2");
+    var _ = onlyMessageIn(600);
+    begin(DISK_NEARLY_FULL, "a");
+    assertEquals(List.of(), pass(600));
+    end(SERVER_DOWN);
+    assertEquals(
+        List.of("Repair DISK_NEARLY_FULL"),
+        onlyMessageIn(600).begun().stream().map(Cause::nextStep).toList());
+  }
+
+  @Test
+  void fullDiskIsNewsDuringAnAbsence() {
+    begin(SERVER_DOWN, "h2");
+    var _ = onlyMessageIn(600);
+    begin(HealthCode.DISK_FULL, "a");
+    assertEquals(List.of("DISK_FULL a"), begunIn(60));
   }
 
   @Test
@@ -349,7 +369,14 @@ final class OneCauseOneAlertTest {
     var _ = onlyMessageIn(600);
     begin(SERVER_DOWN, "h2");
     var _ = onlyMessageIn(60);
-    assertEquals(List.of("Server h2 is not responding", "CLUSTER_NEARLY_FULL"), summaries());
+    List<String> both = List.of("Server h2 is not responding", "CLUSTER_NEARLY_FULL");
+    assertEquals(both, summaries());
+    assertEquals(List.of(), pass(600));
+    present.set(0, present.getFirst().counting(1));
+    assertEquals(List.of("CLUSTER_NEARLY_FULL"), begunIn(60));
+    assertEquals(both, summaries());
+    present.set(0, present.getFirst().counting(0)); // it has fallen just below 90 %
+    assertEquals(both, summaries());
   }
 
   @Test

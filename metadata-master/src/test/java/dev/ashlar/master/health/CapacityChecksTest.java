@@ -1,7 +1,10 @@
 package dev.ashlar.master.health;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.protocol.internal.Event;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReport.Provisioning;
@@ -17,10 +20,24 @@ class CapacityChecksTest {
     for (int free : new int[] {20, 11, 10, 0}) {
       Space space = new Space(150, free, 100, free, 0, "rs-4-2");
       assertEquals(
-          free > 10 ? List.of(0L, 0L) : List.of(1L, 1L),
+          free > 10 ? List.of(0L, 0L) : List.of(2L, 2L),
           new CapacityChecks(space, space, null)
-              .reasons(_ -> false).stream().map(Problem::count).toList());
+              .reasons(_ -> false, false).stream().map(Problem::count).toList());
     }
+  }
+
+  @Test
+  void ninetyPercentDuringARebootDoesNotUseUpTheLaterMessage() {
+    assertTrue(ninetyPercentFull(false).isWorseThan(ninetyPercentFull(true)));
+    assertFalse(ninetyPercentFull(true).isWorseThan(ninetyPercentFull(false)));
+    assertTrue(ninetyPercentFull(true).isWorseThan(ninetyPercentFull(true).withCount(0)));
+  }
+
+  private static Event ninetyPercentFull(boolean disksAreAway) {
+    Space space = new Space(150, 10, 100, 10, 0, "rs-4-2");
+    Problem full =
+        new CapacityChecks(space, space, null).reasons(ssd -> ssd, disksAreAway).getFirst();
+    return Event.problem(0, full.reason(), full.subject()).withCount(full.count());
   }
 
   @Test
@@ -37,7 +54,7 @@ class CapacityChecksTest {
   void absentServerIsBroughtBackBeforeFilesAreDeleted() {
     Space full = new Space(3000, 540, 1000, 180, 0, "mirror-3");
     List<Problem> reasons =
-        new ArrayList<>(new CapacityChecks(full, full, null).reasons(ssd -> ssd));
+        new ArrayList<>(new CapacityChecks(full, full, null).reasons(ssd -> ssd, true));
     CapacityChecks.mentionAbsentServers(reasons);
     assertEquals("Add disks, or delete files and snapshots", reasons.getFirst().remedy());
 
@@ -60,6 +77,6 @@ class CapacityChecksTest {
     assertEquals(new Provisioning(2, 400, 100, 35), checks.provisioning());
     assertEquals(
         List.of("The SSDs are 75% full, and thin volumes can grow by 1 MiB more than is free"),
-        checks.reasons(_ -> false).stream().map(Problem::message).toList());
+        checks.reasons(_ -> false, false).stream().map(Problem::message).toList());
   }
 }
