@@ -24,7 +24,8 @@ record OpenLosses(long chunks, List<Long> files) {
 
   /**
    * @param scans by group. A scan from before a chunk's salvage still counts that chunk as lost, so
-   *     it is left out here
+   *     it is left out here. Beyond the first {@link ScanTotals#lostChunks} of a group, a chunk
+   *     counts twice until the next scan
    */
   static OpenLosses read(Tables t, Map<Long, GroupScan> scans) {
     List<byte[]> keys =
