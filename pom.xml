@@ -2,7 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>dev.ashlar</groupId>
   <artifactId>ashlar-parent</artifactId>
-  <version>0.7.0</version>
+  <version>0.8.0</version>
   <packaging>pom</packaging>
   <name>Ashlar</name>
   <description>A distributed store for files and block volumes, erasure coded and self-healing</description>
@@ -139,29 +139,6 @@
           </artifactItem></artifactItems>
         </configuration></execution>
       </executions></plugin>
-      <!-- Run by the released-api profile. -->
-      <plugin><groupId>com.github.siom79.japicmp</groupId><artifactId>japicmp-maven-plugin</artifactId><version>1.1.0</version><configuration>
-        <newVersion><file><path>${project.build.directory}/${project.build.finalName}.jar</path></file></newVersion>
-        <parameter>
-          <!-- Never offered as API. A package stands for its sub-packages too. -->
-          <excludes>
-            <exclude>dev.ashlar.protocol.Lmdb*</exclude>
-            <exclude>dev.ashlar.cli.internal</exclude>
-            <!-- The member of a package-private interface, which no program could name. -->
-            <exclude>dev.ashlar.cli.transfer.SyncTree$Item</exclude>
-            <exclude>dev.ashlar.client.AshlarFileSystem#commandChannel(int,java.lang.String)</exclude>
-            <exclude>dev.ashlar.client.internal</exclude>
-            <exclude>dev.ashlar.client.nio.internal</exclude>
-            <exclude>dev.ashlar.files.internal</exclude>
-            <exclude>dev.ashlar.protocol.internal</exclude>
-            <exclude>dev.ashlar.replication.internal</exclude>
-            <exclude>dev.ashlar.volume.internal</exclude>
-          </excludes>
-          <onlyModified>true</onlyModified>
-          <breakBuildOnBinaryIncompatibleModifications>true</breakBuildOnBinaryIncompatibleModifications>
-          <breakBuildOnSourceIncompatibleModifications>true</breakBuildOnSourceIncompatibleModifications>
-        </parameter>
-      </configuration></plugin>
       <plugin><groupId>io.github.ascopes</groupId><artifactId>protobuf-maven-plugin</artifactId><version>5.1.14</version>
         <configuration><protoc>${protobuf.version}</protoc></configuration>
         <executions><execution><goals><goal>generate</goal></goals></execution></executions></plugin>
@@ -226,15 +203,5 @@
       <phase>test-compile</phase><goals><goal>build-classpath</goal></goals>
       <configuration><outputFile>${project.build.directory}/test.classpath</outputFile></configuration>
     </execution></executions></plugin></plugins></build>
-  </profile><profile>
-    <!-- Compares the API with the jars of the last release, which .ci/build-release makes. That release has the API of all earlier ones. -->
-    <id>released-api</id><activation><property><name>env.ASHLAR_RELEASES</name></property></activation>
-    <build><plugins><plugin>
-      <groupId>com.github.siom79.japicmp</groupId><artifactId>japicmp-maven-plugin</artifactId>
-      <executions><execution><phase>verify</phase><goals><goal>cmp</goal></goals><configuration>
-        <oldVersion><file><path>${env.ASHLAR_RELEASES}/0.6.0/${project.artifactId}-0.6.0.jar</path></file></oldVersion>
-        <parameter><includeModules><includeModule>client|erasure|protocol|volume</includeModule></includeModules></parameter>
-      </configuration></execution></executions>
-    </plugin></plugins></build>
   </profile></profiles>
 </project>

@@ -1,4 +1,4 @@
-# In a checkout, run dist/build-image. In an unpacked tarball:  docker build -f deploy/Dockerfile -t localhost/ashlar:0.7.0 .
+# In a checkout, run dist/build-image. In an unpacked tarball:  docker build -f deploy/Dockerfile -t localhost/ashlar:0.8.0 .
 FROM docker.io/library/eclipse-temurin:25-jre
 # The CSI driver formats volumes and loads the NBD driver. The Helm chart's scripts use curl and jq.
 RUN apt-get update && apt-get install -y --no-install-recommends e2fsprogs xfsprogs kmod curl jq && rm -r /var/lib/apt/lists

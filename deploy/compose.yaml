@@ -5,7 +5,7 @@
 name: ashlar
 
 x-service: &service
-  image: localhost/ashlar:0.7.0
+  image: localhost/ashlar:0.8.0
   restart: unless-stopped
   stop_grace_period: 2m
   healthcheck:  # needs no HTTP client in the image

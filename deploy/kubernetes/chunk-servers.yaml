@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ashlar
     app.kubernetes.io/instance: "ashlar"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
   namespace: "ashlar"
 spec:
   maxUnavailable: 1
@@ -20,7 +20,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ashlar
     app.kubernetes.io/instance: "ashlar"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
   namespace: "ashlar"
 spec:
   clusterIP: None
@@ -35,7 +35,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ashlar
     app.kubernetes.io/instance: "ashlar"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
   namespace: "ashlar"
 spec:
   serviceName: chunk-server
@@ -64,7 +64,7 @@ spec:
                 matchLabels: {app: ashlar, role: chunk-server}
       containers:
         - name: chunk-server
-          image: "localhost/ashlar:0.7.0"
+          image: "localhost/ashlar:0.8.0"
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ashlar
     app.kubernetes.io/instance: "ashlar"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
   namespace: "ashlar"
 spec:
   maxUnavailable: 1
@@ -20,7 +20,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ashlar
     app.kubernetes.io/instance: "ashlar"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
   namespace: "ashlar"
 spec:
   clusterIP: None
@@ -35,7 +35,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ashlar
     app.kubernetes.io/instance: "ashlar"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
   namespace: "ashlar"
 spec:
   serviceName: master
@@ -64,7 +64,7 @@ spec:
                 matchLabels: {app: ashlar, role: master}
       containers:
         - name: master
-          image: "localhost/ashlar:0.7.0"
+          image: "localhost/ashlar:0.8.0"
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

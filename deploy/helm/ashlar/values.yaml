@@ -1,7 +1,7 @@
 # See docs/use/KUBERNETES.md. Give either masters or cluster.nodes.
 
 # Built by dist/build-image. Push it to a registry that the nodes can reach: this name needs the image on every node.
-image: localhost/ashlar:0.7.0
+image: localhost/ashlar:0.8.0
 imagePullSecrets: []  # the names of Secrets
 
 # The masters of a cluster that runs elsewhere, such as [host1:7420, host2:7420, host3:7420].

@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ashlar
     app.kubernetes.io/instance: "ashlar"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
   namespace: "ashlar"
 data:
   cluster: "master-0.master:7420,master-1.master:7420,master-2.master:7420"
@@ -19,7 +19,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ashlar
     app.kubernetes.io/instance: "ashlar"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
   namespace: "ashlar"
 spec:
   replicas: 1
@@ -41,7 +41,7 @@ spec:
         - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       containers:
         - name: plugin
-          image: "localhost/ashlar:0.7.0"
+          image: "localhost/ashlar:0.8.0"
           args: [csi, "--endpoint=unix:///csi/csi.sock", --controller]
           env:
             - {name: ASHLAR_CLUSTER, valueFrom: {configMapKeyRef: {name: ashlar-csi, key: cluster}}}
@@ -87,7 +87,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ashlar
     app.kubernetes.io/instance: "ashlar"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
 spec:
   attachRequired: true
   fsGroupPolicy: ReadWriteOnceWithFSType

@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ashlar
     app.kubernetes.io/instance: "ashlar"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
   namespace: "ashlar"
 spec:
   updateStrategy: {type: OnDelete}
@@ -25,7 +25,7 @@ spec:
       tolerations: [{operator: Exists}]
       containers:
         - name: mounter
-          image: "localhost/ashlar:0.7.0"
+          image: "localhost/ashlar:0.8.0"
           args: [csi, "--endpoint=unix:///run/ashlar-csi/mounter.sock", --serve-mounter]
           securityContext: {privileged: true, runAsUser: 0, runAsGroup: 0}
           env:
@@ -54,7 +54,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ashlar
     app.kubernetes.io/instance: "ashlar"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
   namespace: "ashlar"
 spec:
   selector:
@@ -71,7 +71,7 @@ spec:
       tolerations: [{operator: Exists}]
       containers:
         - name: node
-          image: "localhost/ashlar:0.7.0"
+          image: "localhost/ashlar:0.8.0"
           args: [csi, "--endpoint=unix:///var/lib/kubelet/plugins/csi.ashlar.dev/csi.sock", "--node=$(NODE)",
                  "--mounter=unix:///run/ashlar-csi/mounter.sock", --max-volumes=64]
           securityContext: {privileged: true, runAsUser: 0, runAsGroup: 0}

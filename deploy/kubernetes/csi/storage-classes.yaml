@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ashlar
     app.kubernetes.io/instance: "ashlar"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
 provisioner: csi.ashlar.dev
 allowVolumeExpansion: true
 parameters:
@@ -21,7 +21,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ashlar
     app.kubernetes.io/instance: "ashlar"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
 provisioner: csi.ashlar.dev
 allowVolumeExpansion: true
 parameters:
@@ -35,7 +35,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ashlar
     app.kubernetes.io/instance: "ashlar"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
 provisioner: csi.ashlar.dev
 allowVolumeExpansion: true
 parameters:

@@ -201,8 +201,20 @@ public final class FeatureLevel {
   /** The history keeps the actions of schedules and replication rounds apart from other events. */
   public static final int ROUTINE_EVENTS = 7;
 
+  /** Every user who may write a directory can take a safety snapshot, which others cannot read. */
+  public static final int PRIVATE_SAFETY_SNAPSHOTS = 8;
+
+  /** The masters keep versions and apply the default retention for every interface. */
+  public static final int VERSIONED_FILE_COMMANDS = 8;
+
+  /** Only a key with that right bypasses governance mode. */
+  public static final int GOVERNANCE_RIGHT = 8;
+
+  /** A change of a name can depend on the inode that it names, and on a lease. */
+  public static final int GUARDED_CHANGES = 8;
+
   /** The highest level that this program supports. New clusters start here. */
-  public static final int LATEST = 7;
+  public static final int LATEST = 8;
 
   private FeatureLevel() {}
 

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Updates the servers of a cluster of the last release, takes them back, and finally upgrades. */
 @Tag("slow")
 final class GoingBackTest {
-  private static final String RELEASE = "0.6.0";
+  private static final String RELEASE = "0.7.0";
   private static final Duration LIMIT = Duration.ofMinutes(2);
   private static final List<String> MASTERS = List.of("m1", "m2", "m3");
   private static final List<String> ALL = List.of("m1", "m2", "m3", "s1", "s2");
@@ -80,7 +80,7 @@ final class GoingBackTest {
     }
     Shell.Result declined = upgradeOnATerminal("n");
     assertEquals(1, declined.exit(), declined.toString());
-    assertTrue(declined.out().contains("from 6 to 7? "), declined.out());
+    assertTrue(declined.out().contains("from 7 to 8? "), declined.out());
 
     restart(List.of("s1", "m1"), true);
     lead("m1");
@@ -90,7 +90,7 @@ final class GoingBackTest {
 
     restart(ALL, false);
     upgradeOnATerminal("y").mustSucceed();
-    assertTrue(current("upgrade", "--status").out().contains("level 7"));
+    assertTrue(current("upgrade", "--status").out().contains("level 8"));
     writeAndCheck(false);
   }
 

@@ -60,11 +60,11 @@ final class ReleasedClientTest {
 
   @Test
   void lastReleaseWorks() throws Exception {
-    checkRelease("0.6.0");
+    checkRelease("0.7.0");
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"0.3.0", "0.4.0", "0.5.0"})
+  @ValueSource(strings = {"0.3.0", "0.4.0", "0.5.0", "0.6.0"})
   @Tag("slow")
   void olderReleaseWorks(String release) throws Exception {
     checkRelease(release);

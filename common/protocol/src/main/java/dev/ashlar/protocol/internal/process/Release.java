@@ -4,7 +4,7 @@ import dev.ashlar.protocol.internal.text.SafeText;
 
 /** The release of this program, and of its peers. */
 public final class Release {
-  public static final String VERSION = "0.7.0";
+  public static final String VERSION = "0.8.0";
 
   private Release() {}
 
