@@ -1,6 +1,6 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <parent><groupId>dev.ashlar</groupId><artifactId>ashlar-parent</artifactId><version>0.7.0</version></parent>
+  <parent><groupId>dev.ashlar</groupId><artifactId>ashlar-parent</artifactId><version>0.8.0</version></parent>
   <artifactId>client</artifactId>
   <dependencies>
     <dependency><groupId>dev.ashlar</groupId><artifactId>protocol</artifactId></dependency>

@@ -2,6 +2,7 @@ package dev.ashlar.cli;
 
 import dev.ashlar.cli.internal.NameOutput;
 import dev.ashlar.cli.posix.Libc;
+import dev.ashlar.protocol.internal.text.SafeText;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
 import java.io.FileInputStream;
@@ -100,32 +101,12 @@ public record Terminal(
       i += Character.charCount(c);
       if (c == 0 && i < text.length() && text.charAt(i) >> 7 == 1) { // a byte that is not UTF-8
         escaped.append("\\x").append(HexFormat.of().toHexDigits((byte) text.charAt(i++)));
-      } else if (needsEscape(c)) {
+      } else if (SafeText.isUnprintable(c)) {
         escaped.append("\\u").append(HexFormat.of().toHexDigits((char) c));
       } else {
         escaped.appendCodePoint(c);
       }
     }
     return escaped.toString();
-  }
-
-  private static boolean needsEscape(int c) {
-    return switch (Character.getType(c)) {
-      case Character.CONTROL,
-          Character.SURROGATE,
-          Character.LINE_SEPARATOR,
-          Character.PARAGRAPH_SEPARATOR ->
-          true;
-      default -> isBidiControl(c);
-    };
-  }
-
-  /** Unicode's Bidi_Control property: marks, embeddings, overrides and isolates. */
-  private static boolean isBidiControl(int c) {
-    return c == 0x061c
-        || c == 0x200e
-        || c == 0x200f
-        || (c >= 0x202a && c <= 0x202e)
-        || (c >= 0x2066 && c <= 0x2069);
   }
 }

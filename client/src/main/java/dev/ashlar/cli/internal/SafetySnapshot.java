@@ -1,25 +1,22 @@
 package dev.ashlar.cli.internal;
 
 import dev.ashlar.cli.Invocation;
-import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.CommandChannel;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.internal.Subtrees;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
-import java.util.stream.Collectors;
 
 /**
  * A snapshot that lets a user undo a command that deletes much. The masters remove it after a week,
@@ -73,19 +70,7 @@ public record SafetySnapshot(AshlarFileSystem fs, long directory, String path, S
         words.addAll(List.of("--" + option, in.text(option, "")));
       }
     }
-    return words.stream().map(SafetySnapshot::quoted).collect(Collectors.joining(" "));
-  }
-
-  /**
-   * A word with a character that a terminal must not show is spelled in bytes, as bash takes them.
-   */
-  static String quoted(String word) {
-    if (word.matches("[\\p{L}\\w/.,:@+-]+")) {
-      return word;
-    }
-    return Terminal.harmless(word).equals(word)
-        ? "'" + word.replace("'", "'\\''") + "'"
-        : "$'" + HexFormat.of().withPrefix("\\x").formatHex(FileNames.toBytes(word)) + "'";
+    return ShellWords.join(words);
   }
 
   /** False once it has given way. */

@@ -22,4 +22,25 @@ public final class SafeText {
         .forEach(c -> shown.appendCodePoint(Character.isISOControl(c) ? '?' : c));
     return shown.toString();
   }
+
+  /** Whether the character could start a line, command a terminal or reorder the text. */
+  public static boolean isUnprintable(int c) {
+    return switch (Character.getType(c)) {
+      case Character.CONTROL,
+          Character.SURROGATE,
+          Character.LINE_SEPARATOR,
+          Character.PARAGRAPH_SEPARATOR ->
+          true;
+      default -> isBidiControl(c);
+    };
+  }
+
+  /** Unicode's Bidi_Control property: marks, embeddings, overrides and isolates. */
+  private static boolean isBidiControl(int c) {
+    return c == 0x061c
+        || c == 0x200e
+        || c == 0x200f
+        || (c >= 0x202a && c <= 0x202e)
+        || (c >= 0x2066 && c <= 0x2069);
+  }
 }
