@@ -343,6 +343,11 @@ public final class AshlarFileSystem implements AutoCloseable {
         false);
   }
 
+  /** A guard without conditions, from which others are derived. */
+  public Guard guard() {
+    return new Guard(services, List.of());
+  }
+
   // Content.
 
   /**

@@ -35,7 +35,9 @@ public enum ErrorReason {
   /** PERMISSION: the change would remove, move or alter a locked S3 object, or weaken its lock. */
   OBJECT_LOCKED,
   /** PERMISSION: the change is in a copy, which only its replication job may change. */
-  READ_ONLY_COPY;
+  READ_ONLY_COPY,
+  /** CONFLICT: the object that a guarded command began with was removed, replaced or changed. */
+  TARGET_CHANGED;
 
   /** Whether a failure, or one of its causes, has this reason. */
   public boolean isCauseOf(Throwable failure) {

@@ -42,7 +42,7 @@ record Actions(Metadata metadata) {
   /** What the sender has done, or null for a request that the history leaves out. */
   @Nullable String describe(Message request) {
     return switch (request) {
-      case MasterRequest.Submit m -> describeCommand(m.command());
+      case MasterRequest.Submit m -> describeCommand(m.command().unguarded());
       case MasterRequest.SubmitForKey m -> describe(m.submit());
       case MasterRequest.SubmitRoutine m -> describe(m.submit());
       case MasterRequest.Administer m -> "ran '" + commandLine(m) + "'";

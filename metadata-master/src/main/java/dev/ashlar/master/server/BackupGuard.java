@@ -124,6 +124,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
       case ExtentCommand.SetFilePolicy m -> requireNotStaged(m.inode());
       case ExtentCommand.Transition m -> requireNotStaged(m.change().inode());
       case ExtentCommand.ReplaceSnapshot _ -> {} // only a master can send it
+      case Command.Guarded _ -> {} // the leader prepares the command inside it
       // These need the lease of the file.
       case Command.Allocate _,
           Command.Commit _,

@@ -9,6 +9,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.query.ChunkLocator;
 import dev.ashlar.master.state.AccessCommand;
 import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.Preconditions;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
@@ -379,7 +380,14 @@ final class MasterRequestHandler implements RpcHandler {
       r.fail(ErrorCode.PERMISSION, readOnly);
       return;
     }
-    CommandPreparer preparer = new CommandPreparer(r, s, node.metadata(), leader);
+    if (s.command() instanceof Command.Guarded m && !Command.Guarded.accepts(m.command())) {
+      throw Preconditions.unguardable(m.command());
+    }
+    // The leader's rules see only the command itself. The conditions return in the log entry.
+    MasterRequest.Submit bare =
+        new MasterRequest.Submit(
+            s.client(), s.seq(), s.ackedBelow(), s.command().unguarded(), s.acceptsNarrow());
+    CommandPreparer preparer = new CommandPreparer(r, bare, node.metadata(), leader);
     if (preparer.isSlow()) {
       run(
           r,
@@ -411,11 +419,15 @@ final class MasterRequestHandler implements RpcHandler {
   private void propose(
       RpcRequest r, MasterRequest.Submit s, Command filled, MasterNode node, Leader leader) {
     Metadata metadata = node.metadata();
+    Command logged =
+        s.command() instanceof Command.Guarded m
+            ? new Command.Guarded(m.conditions(), filled)
+            : filled;
     LogCommand entry =
         Authorizer.attribute(
             r,
             new LogCommand.ClientCommand(
-                s.client(), s.seq(), s.ackedBelow(), filled, metadata.noSpace(filled)),
+                s.client(), s.seq(), s.ackedBelow(), logged, metadata.noSpace(filled)),
             metadata);
     var _ =
         leader

@@ -83,7 +83,7 @@ final class RequestAudit {
     }
     if (r.message() instanceof MasterRequest.SubmitRoutine m
         && RoutineActions.trusts(r.identity())
-        && isRoutine(m.submit().command(), node.metadata())) {
+        && isRoutine(m.submit().command().unguarded(), node.metadata())) {
       return addEvent(r, text, null, true);
     }
     MasterRequest.Submit submit =
@@ -93,7 +93,8 @@ final class RequestAudit {
           case MasterRequest.SubmitRoutine m -> m.submit();
           default -> null;
         };
-    String summary = submit == null ? null : new Actions(node.metadata()).summary(submit.command());
+    String summary =
+        submit == null ? null : new Actions(node.metadata()).summary(submit.command().unguarded());
     return addEvent(r, text, summary, false);
   }
 

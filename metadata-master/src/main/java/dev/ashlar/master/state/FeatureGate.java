@@ -14,7 +14,7 @@ public final class FeatureGate {
   private static final int TAGS_PER_LEVEL = 1000;
 
   /** The last level that has introduced commands. */
-  private static final int LAST_LEVEL_WITH_TAGS = 7;
+  private static final int LAST_LEVEL_WITH_TAGS = 8;
 
   private FeatureGate() {}
 

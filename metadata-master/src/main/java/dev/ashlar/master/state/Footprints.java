@@ -61,6 +61,7 @@ public final class Footprints {
       case Command.Create m ->
           newFile(m.parent(), m.name())
               .revoking(grace -> !m.exclusive() && grace.revokeWriter(m.parent(), m.name()));
+      case Command.Guarded m -> of(m.command());
       case PosixCommand.Delegate m -> of(m.directory());
       case PosixCommand.CreateHeld m -> of(m.file());
       case PosixCommand.MakeSpecial m -> of(m.node());

@@ -186,6 +186,7 @@ public final class MetadataState {
           case ExtentCommand m -> new ExtentCommands(c).apply(client, m);
           case JournalCommand.OpenJournal m -> new JournalCommands(c).open(client, m);
           case Command.Unlink m -> namespace.unlink(m);
+          case Command.Guarded _ -> throw Preconditions.unguardable(command);
           case Command.Detach m -> namespace.detach(m);
           case Command.Rmdir m -> namespace.rmdir(m);
           case Command.Rename m -> namespace.rename(m);

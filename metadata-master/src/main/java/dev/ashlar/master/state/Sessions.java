@@ -85,7 +85,14 @@ final class Sessions {
   }
 
   private static Message execute(Changes changes, ClientCommand c) {
-    Footprint footprint = Footprints.of(c.command());
+    if (c.command() instanceof Command.Guarded guarded) {
+      ErrorReply recalled = new Preconditions(changes, c.client()).check(guarded);
+      if (recalled != null) {
+        return recalled;
+      }
+    }
+    Command bare = c.command().unguarded();
+    Footprint footprint = Footprints.of(bare);
     footprint.changed().forEach(TreeGuard::requireLive);
     CommandGuard guard = CommandGuard.ifRestricted(changes, c.client());
     Function<Command, Message> apply =
@@ -108,12 +115,12 @@ final class Sessions {
               : MetadataState.applyClientCommand(changes, c.client(), command);
         };
     if (guard == null) {
-      return apply.apply(c.command());
+      return apply.apply(bare);
     }
     // The permissions may depend on operations that are still queued.
     ErrorReply recalled =
         new Delegations(changes).clearWay(c.client(), footprint.delegations(), false);
-    return recalled != null ? recalled : guard.apply(c.command(), apply);
+    return recalled != null ? recalled : guard.apply(bare, apply);
   }
 
   private static Message withoutSession(ClientCommand c, Supplier<Changes> begin) {

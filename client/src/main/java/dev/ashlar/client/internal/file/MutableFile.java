@@ -153,6 +153,10 @@ public final class MutableFile implements WritableFile {
     allocator.useReserve(allowed);
   }
 
+  public long leaseEpoch() {
+    return lease.epoch();
+  }
+
   @Override
   public void checkLease() throws AshlarException {
     edits.checkUsable();

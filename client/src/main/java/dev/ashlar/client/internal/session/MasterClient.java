@@ -65,6 +65,7 @@ public final class MasterClient implements AutoCloseable {
   private final Fallback fallback;
   private final AtomicReference<@Nullable CompletableFuture<Session>> opening =
       new AtomicReference<>();
+  private final GuardScope guards = new GuardScope(this);
   private final LongAdder commitSteps = new LongAdder();
   private volatile @Nullable Session session;
   private volatile long clientId;
@@ -113,6 +114,10 @@ public final class MasterClient implements AutoCloseable {
   /** Identifies this client in commands, leases and pins. It changes when a session expires. */
   public long clientId() {
     return clientId;
+  }
+
+  public GuardScope guards() {
+    return guards;
   }
 
   public World world() {
@@ -200,7 +205,7 @@ public final class MasterClient implements AutoCloseable {
       throws AshlarException {
     // After a burst of new leases, their threads would not run in time to have them renewed.
     try (Turns.Turn _ = expected == MasterReply.Opened.class ? leaseTurns.take() : null) {
-      return submit(command, expected, deadline, envelope(command));
+      return submit(guards.apply(command), expected, deadline, envelope(command));
     }
   }
 

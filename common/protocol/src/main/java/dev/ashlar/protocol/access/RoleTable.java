@@ -123,6 +123,7 @@ public final class RoleTable {
         Command.ReleaseLease.class,
         Command.BreakLease.class,
         Command.Detach.class,
+        Command.Guarded.class,
         Command.Truncate.class,
         Command.Unlink.class,
         Command.Rmdir.class,
@@ -362,7 +363,7 @@ public final class RoleTable {
 
   private static Object unwrap(Message message) {
     return switch (message) {
-      case MasterRequest.Submit submit -> submit.command();
+      case MasterRequest.Submit submit -> submit.command().unguarded();
       case MasterRequest.SubmitForKey forKey -> unwrap(forKey.submit());
       case MasterRequest.SubmitRoutine routine -> unwrap(routine.submit());
       case StaleRequest stale -> stale.query();

@@ -247,4 +247,43 @@ public sealed interface Command {
   @Tag(4600)
   record Detach(Unlink link, long expected, long log, List<CommitFiles.Xattr> xattrs)
       implements Command {}
+
+  /**
+   * Applies a command only if all conditions hold in the same log entry, and is answered like that
+   * command. Otherwise it changes nothing, and fails with CONFLICT and the reason TARGET_CHANGED.
+   */
+  @Tag(8300)
+  record Guarded(List<Precondition> conditions, Command command) implements Command {
+    /** The maximum number of conditions. */
+    public static final int MAX_CONDITIONS = 256;
+
+    /**
+     * Whether a command can be guarded: it changes names, attributes or snapshots. The content of a
+     * file needs no guard, because its lease fences the writer.
+     */
+    public static boolean accepts(Command command) {
+      return switch (command) {
+        case Mkdir _,
+            Mknod _,
+            Symlink _,
+            HardLink _,
+            Unlink _,
+            Rmdir _,
+            Rename _,
+            SetAttr _,
+            SetXattr _,
+            RemoveXattr _,
+            ExtentCommand.Freeze _,
+            ExtentCommand.UnlinkStoreFiles _,
+            TreeCommand _ ->
+            true;
+        default -> false;
+      };
+    }
+  }
+
+  /** This command without the conditions of a {@link Guarded}. */
+  default Command unguarded() {
+    return this instanceof Guarded guarded ? guarded.command() : this;
+  }
 }

@@ -135,7 +135,8 @@ final class ServerRequest implements RpcRequest {
             case MasterRequest.SubmitRoutine routine -> routine.submit();
             case null, default -> message;
           };
-      Object operation = sent instanceof MasterRequest.Submit submit ? submit.command() : sent;
+      Object operation =
+          sent instanceof MasterRequest.Submit submit ? submit.command().unguarded() : sent;
       observer.completed(
           operation.getClass().getSimpleName(),
           System.nanoTime() - arrivedNs,

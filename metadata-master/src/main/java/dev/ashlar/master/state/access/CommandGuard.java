@@ -24,6 +24,7 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
+import dev.ashlar.protocol.message.Precondition;
 import dev.ashlar.protocol.message.TreeCommand;
 import java.util.ArrayList;
 import java.util.List;
@@ -256,6 +257,7 @@ public final class CommandGuard {
       case ExtentCommand.SetFilePolicy m ->
           permissions.requireOwner(permissions.visible(m.inode()), "change its policy");
       case Command.Detach _,
+          Command.Guarded _, // arrives here only inside another command
           TreeCommand.SetQuota _,
           TreeCommand.SetReplicatedQuota _,
           TreeCommand.LiftReplicatedQuota _,
@@ -276,6 +278,18 @@ public final class CommandGuard {
           allowOnly(false, command);
     }
     return command;
+  }
+
+  /** Refuses a condition whose outcome would reveal something that the caller cannot see. */
+  public void requireVisible(Precondition condition) {
+    switch (condition) {
+      case Precondition.Named m -> {
+        var _ = entries.lookup(m.parent(), m.name());
+      }
+      case Precondition.Unchanged m -> permissions.requireUse(m.inode(), Permissions.STAT);
+      case Precondition.Snapshot m -> permissions.requireUse(m.directory(), Permissions.STAT);
+      case Precondition.Leased _ -> {} // holds only for the caller's own lease
+    }
   }
 
   private void allowOnly(boolean allowed, Command command) {
