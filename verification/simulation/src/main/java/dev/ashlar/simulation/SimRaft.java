@@ -348,7 +348,7 @@ final class SimRaft implements Replicator {
     long before = from - 1;
     long beforeTerm = disk.termAt(before);
     long commit = committed;
-    ReadLease.Request request = lease.sending(term, now());
+    ReadLease.Request request = lease.sending(term, now(), world.wallNs());
     request(
         other,
         r -> {
@@ -528,7 +528,8 @@ final class SimRaft implements Replicator {
               ? retry("not ready to lead")
               : new ReplicationException(ReplicationException.Kind.NOT_LEADER, "not the leader"));
     }
-    CompletableFuture<Void> barrier = lease.barrier(disk.term, List.of(members), now());
+    CompletableFuture<Void> barrier =
+        lease.barrier(disk.term, List.of(members), now(), world.wallNs());
     if (!barrier.isDone()) {
       others().forEach(this::replicate);
     }

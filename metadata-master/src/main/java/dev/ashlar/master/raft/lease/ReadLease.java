@@ -19,7 +19,9 @@ import java.util.function.Predicate;
  *
  * <ul>
  *   <li>Its {@link VotePromise} still runs. The leader counts from when it sent the request, and
- *       leaves a margin for the drift of clocks. Such a read waits for nothing.
+ *       leaves a margin for the drift of clocks. It counts on both the monotonic clock, which
+ *       stands still while the machine is suspended, and the wall clock, which may be set back.
+ *       Such a read waits for nothing.
  *   <li>It acknowledges a request that was sent after the read arrived. This needs no clock.
  * </ul>
  *
@@ -35,7 +37,15 @@ public final class ReadLease {
    *
    * @param number orders requests and reads, even while the clock stands still
    */
-  public record Request(long term, long number, long sentNs, boolean asksPromise) {}
+  public record Request(
+      long term, long number, long sentNs, long sentWallNs, boolean asksPromise) {}
+
+  /** The end of a promise on each of the two clocks. */
+  private record Promise(long untilNs, long untilWallNs) {
+    boolean runs(long nowNs, long wallNs) {
+      return untilNs - nowNs > 0 && untilWallNs > wallNs;
+    }
+  }
 
   /**
    * @param afterRequest the number of the last request before the read
@@ -54,7 +64,7 @@ public final class ReadLease {
   /** By follower, the latest request that it has acknowledged in {@link #term}. */
   private final Map<String, Long> acknowledged = new HashMap<>();
 
-  private final Map<String, Long> promisedUntilNs = new HashMap<>();
+  private final Map<String, Promise> promises = new HashMap<>();
   private final Deque<Read> waiting = new ArrayDeque<>();
   private long term = -1;
   private long requests;
@@ -71,8 +81,8 @@ public final class ReadLease {
   }
 
   /** Must be called before a request is sent. */
-  public synchronized Request sending(long leaderTerm, long nowNs) {
-    return new Request(leaderTerm, ++requests, nowNs, enabled && !suspended);
+  public synchronized Request sending(long leaderTerm, long nowNs, long wallNs) {
+    return new Request(leaderTerm, ++requests, nowNs, wallNs, enabled && !suspended);
   }
 
   /**
@@ -89,12 +99,13 @@ public final class ReadLease {
       if (request.term > term) {
         term = request.term;
         acknowledged.clear();
-        promisedUntilNs.clear();
+        promises.clear();
       }
       acknowledged.merge(follower, request.number, Math::max);
       if (promisedNs > 0) {
-        long untilNs = request.sentNs + promisedNs * LEASE_PERCENT / 100;
-        promisedUntilNs.merge(follower, untilNs, (a, b) -> a - b > 0 ? a : b);
+        long lengthNs = promisedNs * LEASE_PERCENT / 100;
+        Promise promise = new Promise(request.sentNs + lengthNs, request.sentWallNs + lengthNs);
+        promises.merge(follower, promise, (a, b) -> a.untilNs - b.untilNs > 0 ? a : b);
       }
       while (!waiting.isEmpty() && isConfirmed(waiting.getFirst())) {
         confirmed.add(waiting.removeFirst());
@@ -112,9 +123,12 @@ public final class ReadLease {
    * @param memberships the voting members; two lists while the membership changes
    */
   public synchronized CompletableFuture<Void> barrier(
-      long leaderTerm, List<List<String>> memberships, long nowNs) {
+      long leaderTerm, List<List<String>> memberships, long nowNs, long wallNs) {
     Predicate<String> bound =
-        member -> leaderTerm == term && promisedUntilNs.getOrDefault(member, nowNs) - nowNs > 0;
+        member ->
+            leaderTerm == term
+                && promises.get(member) instanceof Promise p
+                && p.runs(nowNs, wallNs);
     if (hasMajority(memberships, bound)) {
       return CompletableFuture.completedFuture(null);
     }
@@ -182,7 +196,7 @@ public final class ReadLease {
    */
   public synchronized boolean suspend() {
     suspended = true;
-    return !promisedUntilNs.isEmpty();
+    return !promises.isEmpty();
   }
 
   public synchronized void resume() {

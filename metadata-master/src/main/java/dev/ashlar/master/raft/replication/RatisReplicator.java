@@ -20,6 +20,7 @@ import dev.ashlar.master.store.EnvironmentFaults;
 import dev.ashlar.master.store.LmdbStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.SlowDisk;
 import dev.ashlar.protocol.internal.archive.LogBatch;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
@@ -362,7 +363,8 @@ public final class RatisReplicator implements Replicator {
               ? new ReplicationException(Kind.RETRY, "This master is not ready to lead")
               : new ReplicationException(Kind.NOT_LEADER, "This master is not the leader"));
     }
-    CompletableFuture<Void> barrier = lease.barrier(term, memberships(), System.nanoTime());
+    CompletableFuture<Void> barrier =
+        lease.barrier(term, memberships(), System.nanoTime(), RealWorld.INSTANCE.wallNs());
     if (!barrier.isDone()) {
       rpc.confirmLeadership();
     }

@@ -350,7 +350,9 @@ public final class PeerRpc implements RaftServerRpc {
   }
 
   private AppendEntriesReplyProto sendAppend(AppendEntriesRequestProto request) throws IOException {
-    ReadLease.Request sent = self.lease().sending(request.getLeaderTerm(), System.nanoTime());
+    ReadLease.Request sent =
+        self.lease()
+            .sending(request.getLeaderTerm(), System.nanoTime(), RealWorld.INSTANCE.wallNs());
     AppendEntriesReplyProto reply =
         AppendEntriesReplyProto.parseFrom(
             call(

@@ -17,11 +17,11 @@ final class ReadLeaseTest {
   private List<List<String>> memberships = List.of(THREE);
 
   private void promise(String follower, long term, long sentNs) {
-    lease.acknowledged(follower, lease.sending(term, sentNs), 100);
+    lease.acknowledged(follower, lease.sending(term, sentNs, sentNs), 100);
   }
 
   private boolean holds(long term, long nowNs) {
-    return lease.barrier(term, memberships, nowNs).isDone();
+    return lease.barrier(term, memberships, nowNs, nowNs).isDone();
   }
 
   @Test
@@ -31,6 +31,14 @@ final class ReadLeaseTest {
     promise("b", 1, 950);
     assertTrue(holds(1, 1069));
     assertFalse(holds(1, 1070));
+  }
+
+  @Test
+  void leaseEndsWhenEitherClockSaysSo() {
+    lease.acknowledged("b", lease.sending(1, 1000, 5000), 100);
+    assertTrue(lease.barrier(1, memberships, 1069, 5069).isDone());
+    assertFalse(lease.barrier(1, memberships, 1001, 5070).isDone(), "the machine was suspended");
+    assertFalse(lease.barrier(1, memberships, 1070, 4000).isDone(), "the clock was set back");
   }
 
   @Test
@@ -68,12 +76,12 @@ final class ReadLeaseTest {
 
   @Test
   void withoutAPromiseOnlyALaterRequestConfirmsARead() {
-    ReadLease.Request earlier = lease.sending(1, 1000);
-    CompletableFuture<Void> read = lease.barrier(1, memberships, 1000);
+    ReadLease.Request earlier = lease.sending(1, 1000, 1000);
+    CompletableFuture<Void> read = lease.barrier(1, memberships, 1000, 1000);
     lease.acknowledged("b", earlier, 0);
     assertFalse(read.isDone());
     assertTrue(lease.awaits("b"));
-    lease.acknowledged("b", lease.sending(1, 1000), 0);
+    lease.acknowledged("b", lease.sending(1, 1000, 1000), 0);
     assertEquals(State.SUCCESS, read.state());
     assertFalse(lease.awaits("c"));
     assertFalse(holds(1, 1000));
@@ -81,9 +89,9 @@ final class ReadLeaseTest {
 
   @Test
   void waitingReadsFailWithTheirTermOrAfterATimeout() {
-    CompletableFuture<Void> old = lease.barrier(1, memberships, 0);
+    CompletableFuture<Void> old = lease.barrier(1, memberships, 0, 0);
     promise("b", 2, 0);
-    CompletableFuture<Void> read = lease.barrier(2, memberships, 1000);
+    CompletableFuture<Void> read = lease.barrier(2, memberships, 1000, 1000);
     lease.expire(2, 1000);
     assertEquals(State.FAILED, old.state());
     assertFalse(read.isDone());
@@ -96,16 +104,16 @@ final class ReadLeaseTest {
     for (int i = 0; i < ReadLease.MAX_WAITING; i++) {
       assertFalse(holds(1, 0));
     }
-    assertEquals(State.FAILED, lease.barrier(1, memberships, 0).state());
+    assertEquals(State.FAILED, lease.barrier(1, memberships, 0, 0).state());
   }
 
   @Test
   void noPromiseIsAskedForWhileSuspendedOrDisabled() {
     promise("b", 1, 0);
     assertTrue(lease.suspend());
-    assertFalse(lease.sending(1, 0).asksPromise());
+    assertFalse(lease.sending(1, 0, 0).asksPromise());
     lease.resume();
-    assertTrue(lease.sending(1, 0).asksPromise());
-    assertFalse(new ReadLease("a", false, Runnable::run).sending(1, 0).asksPromise());
+    assertTrue(lease.sending(1, 0, 0).asksPromise());
+    assertFalse(new ReadLease("a", false, Runnable::run).sending(1, 0, 0).asksPromise());
   }
 }
