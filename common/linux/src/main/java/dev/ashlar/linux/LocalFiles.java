@@ -13,15 +13,23 @@ import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.HashSet;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Deletes and syncs local files and directories. */
+/** Deletes, syncs and protects local files and directories. */
 public final class LocalFiles {
   private static final Logger LOG = LoggerFactory.getLogger(LocalFiles.class);
   private static final int FILE_TYPE_MASK = 0170000;
   private static final int FILE_TYPE_SOCKET = 0140000;
+  private static final int STICKY = 01000;
+  private static final Set<PosixFilePermission> OWNER_RIGHTS =
+      PosixFilePermissions.fromString("rwx------");
 
   private LocalFiles() {}
 
@@ -82,6 +90,46 @@ public final class LocalFiles {
       } catch (ConnectException e) {
         Files.delete(path);
       }
+    }
+  }
+
+  /**
+   * Creates a directory if it is missing, and closes it to the group and to other users.
+   *
+   * @param entries are closed too, if they exist. That protects them in a directory that stays
+   *     open: a shared one with the sticky bit, or one of another user, such as a Kubernetes volume
+   */
+  public static void createPrivateDirectory(Path directory, String... entries) throws IOException {
+    if (!Files.isDirectory(directory)) {
+      Files.createDirectories(directory.toAbsolutePath().resolve("..").normalize());
+      Files.createDirectories(
+          directory,
+          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+    }
+    Path real = directory.toRealPath();
+    if (((int) Files.getAttribute(real, "unix:mode") & STICKY) == 0) {
+      makePrivate(real);
+    }
+    for (String entry : entries) {
+      makePrivate(real.resolve(entry));
+    }
+  }
+
+  /**
+   * Takes all rights on a file or a directory from the group and from other users, which also masks
+   * the entries of an ACL. Skips links, devices, missing files, and files that this process may not
+   * change.
+   */
+  public static void makePrivate(Path path) {
+    try {
+      PosixFileAttributes found =
+          Files.readAttributes(path, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+      Set<PosixFilePermission> rights = new HashSet<>(found.permissions());
+      if ((found.isDirectory() || found.isRegularFile()) && rights.retainAll(OWNER_RIGHTS)) {
+        Files.setPosixFilePermissions(path, rights);
+      }
+    } catch (IOException e) {
+      LOG.debug("Cannot close {} to other users: {}", path, e.toString());
     }
   }
 

@@ -240,7 +240,7 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
     plan.add(
         "Give the directory " + source + " to the user " + Host.USER,
         () -> {
-          Host.makeDirectory(real, 0750);
+          Host.makeDirectory(real, 0700);
           host.giveToService(real);
         });
     return source;

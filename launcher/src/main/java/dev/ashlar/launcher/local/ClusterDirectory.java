@@ -1,6 +1,7 @@
 package dev.ashlar.launcher.local;
 
 import dev.ashlar.cli.FailedException;
+import dev.ashlar.linux.LocalFiles;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -69,8 +70,9 @@ public record ClusterDirectory(Path root) {
     if (Files.exists(root) && !Files.isDirectory(root)) {
       throw new FailedException(root + " is not a directory: choose another with --dir");
     }
-    for (String part : new String[] {"pids", "logs", "masters", "servers"}) {
-      Files.createDirectories(root.resolve(part));
+    Files.createDirectories(pids());
+    for (String part : new String[] {"logs", "masters", "servers"}) {
+      LocalFiles.createPrivateDirectory(root.resolve(part));
     }
   }
 

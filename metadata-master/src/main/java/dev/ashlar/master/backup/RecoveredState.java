@@ -68,6 +68,7 @@ public final class RecoveredState implements AutoCloseable {
       Path dir, Path scratch, ProgressMeter progress, Consumer<String> damage) throws IOException {
     LocalFiles.delete(scratch);
     try {
+      LocalFiles.createPrivateDirectory(scratch);
       SurvivingDirectory survivor = new SurvivingDirectory(dir, progress, damage);
       Optional<StatePosition> origin = survivor.origin();
       RecoveredState state = new RecoveredState(scratch, survivor.read(scratch), origin);
@@ -107,6 +108,7 @@ public final class RecoveredState implements AutoCloseable {
   public static RecoveredState ofBackup(Path backup, Path scratch, ProgressMeter progress)
       throws IOException {
     LocalFiles.delete(scratch);
+    LocalFiles.createPrivateDirectory(scratch);
     LmdbStore store = null;
     try {
       store = new LmdbStore(scratch, RaftSettings.DEFAULT.mapSizeBytes());

@@ -78,6 +78,8 @@ public final class RestoredDirectory {
     requireEmpty(dir);
     Path partial = dir.resolve(PARTIAL);
     LocalFiles.delete(partial);
+    LocalFiles.createPrivateDirectory(dir);
+    LocalFiles.createPrivateDirectory(partial);
     InitialSnapshot.write(store, partial, progress);
     LocalFiles.sync(Files.writeString(partial.resolve(ID_FILE), id));
     AtomicFile.install(partial, dir.resolve(READY));

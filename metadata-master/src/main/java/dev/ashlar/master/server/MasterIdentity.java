@@ -1,6 +1,7 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.linux.AtomicFile;
+import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
@@ -37,6 +38,11 @@ public record MasterIdentity(
     boolean started,
     boolean hasAcknowledgementFile) {
   static final String FILE = "identity.properties";
+
+  /** The folders that can hold rows of the metadata. */
+  private static final String[] DATA_FOLDERS = {
+    "raft", "live", "copy", "scratch", "restored", "downloaded-backup", "fetching", "fetched"
+  };
 
   /** Format 2 added the checksum. */
   private static final String FORMAT = "2";
@@ -87,7 +93,7 @@ public record MasterIdentity(
   static MasterIdentity loadOrCreate(Path dir, String name) throws AshlarException {
     Path file = dir.resolve(FILE);
     try {
-      Files.createDirectories(dir);
+      LocalFiles.createPrivateDirectory(dir, DATA_FOLDERS);
       if (Files.exists(file)) {
         return load(file, name);
       }

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -80,5 +81,15 @@ final class MasterIdentityTest {
     AshlarException e =
         assertThrows(AshlarException.class, () -> MasterIdentity.loadOrCreate(dir, "m1"));
     assertTrue(String.valueOf(e.getMessage()).contains("masters replace m1"), e.getMessage());
+  }
+
+  @Test
+  void directoryIsClosedToOtherUsersAtEachStart() throws IOException {
+    for (int start = 0; start < 2; start++) {
+      Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
+      var _ = MasterIdentity.loadOrCreate(dir, "m1");
+      assertEquals(
+          PosixFilePermissions.fromString("rwx------"), Files.getPosixFilePermissions(dir));
+    }
   }
 }

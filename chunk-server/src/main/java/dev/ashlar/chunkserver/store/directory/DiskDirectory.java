@@ -112,6 +112,7 @@ public final class DiskDirectory implements DiskHome {
       if (Files.notExists(directory.resolve(IDENTITY))) {
         requireEmpty(directory); // before the lock file is created
       }
+      LocalFiles.createPrivateDirectory(directory, LOG, INDEX, ARCHIVE, MANIFEST, "metadata.notes");
       lock = lock(directory, false);
     } catch (AccessDeniedException e) {
       throw denied(directory, e);
@@ -220,8 +221,8 @@ public final class DiskDirectory implements DiskHome {
 
   private static Identity format(Path directory, boolean ssd) throws IOException {
     requireEmpty(directory);
-    Files.createDirectories(directory.resolve(LOG));
-    Files.createDirectories(directory.resolve(INDEX));
+    LocalFiles.createPrivateDirectory(directory.resolve(LOG));
+    LocalFiles.createPrivateDirectory(directory.resolve(INDEX));
     long disk = new SecureRandom().nextLong() & Long.MAX_VALUE;
     Identity identity = new Identity(Math.max(1, disk), 0, ssd);
     write(directory, identity);

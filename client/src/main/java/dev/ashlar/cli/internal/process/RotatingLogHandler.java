@@ -1,5 +1,6 @@
 package dev.ashlar.cli.internal.process;
 
+import dev.ashlar.linux.LocalFiles;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -30,12 +31,20 @@ final class RotatingLogHandler extends Handler {
     if (parent != null) {
       Files.createDirectories(parent);
     }
+    LocalFiles.makePrivate(previous());
     out = open();
+  }
+
+  private Path previous() {
+    return file.resolveSibling(file.getFileName() + ".1");
   }
 
   private OutputStream open() throws IOException {
     bytes = Files.exists(file) ? Files.size(file) : 0;
-    return Files.newOutputStream(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+    OutputStream opened =
+        Files.newOutputStream(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+    LocalFiles.makePrivate(file); // a log names the files of all users
+    return opened;
   }
 
   @Override
@@ -51,10 +60,7 @@ final class RotatingLogHandler extends Handler {
       bytes += line.length;
       if (bytes >= limitBytes) {
         close();
-        Files.move(
-            file,
-            file.resolveSibling(file.getFileName() + ".1"),
-            StandardCopyOption.REPLACE_EXISTING);
+        Files.move(file, previous(), StandardCopyOption.REPLACE_EXISTING);
       }
     } catch (IOException e) {
       close();
