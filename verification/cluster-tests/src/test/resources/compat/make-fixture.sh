@@ -18,7 +18,7 @@ run() {
 if [[ $level != *-* ]] && [ "$level" -ge 3 ]; then
   # Revoking needs credentials, but the fixture must hold none: they would expire.
   up --secure
-  "$ashlar" security revoke stolen --cluster "127.0.0.1:$port" --credentials "$dir/credentials/admin"
+  "$ashlar" security revoke stolen --yes --cluster "127.0.0.1:$port" --credentials "$dir/credentials/admin"
   "$ashlar" down --dir "$dir"
   find "$dir" -mindepth 1 -maxdepth 1 ! -name masters ! -name servers -exec rm -r {} +
 fi

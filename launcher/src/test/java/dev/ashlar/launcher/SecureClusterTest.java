@@ -177,7 +177,9 @@ final class SecureClusterTest {
     ashlar("metadata status --json").expect(0, "\"waiting\": false");
     ashlar("server ok-to-stop --json").expect(1, "\"ok\": false", "127.0.0.1");
     issue("gone", "--role client");
-    ashlar("security revoke gone").expect(0);
+    ashlar("security revoke gone").expect(1, "never seen", "--yes");
+    assertFalse(ashlar("security revoked").output().contains("gone"));
+    ashlar("security revoke gone --yes").expect(0);
     ashlar("security revoked --json").expect(0, "\"name\": \"gone\"");
   }
 
@@ -334,7 +336,7 @@ final class SecureClusterTest {
       vm.outputWriter().append("write 0 1M\n").flush();
       String written = vm.inputReader().readLine();
       assertTrue(written.contains("wrote 1048576"), written);
-      ashlar("security revoke vm").expect(0);
+      ashlar("security revoke vm --yes").expect(0);
       while (gateway.peers().connected().stream().anyMatch(peer -> peer.name().equals("vm"))) {
         Thread.sleep(50);
       }

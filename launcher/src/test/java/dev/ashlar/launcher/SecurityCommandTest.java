@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
@@ -45,6 +46,24 @@ final class SecurityCommandTest {
     assertEquals(
         CertificateAuthority.open(dir.resolve("ca")).expires(),
         Credentials.load(dir.resolve("out")).identity().expires());
+  }
+
+  @Test
+  void revocationOutlastsRenewalsAlsoByANewCaAndEndsWithAnIssue() throws IOException {
+    ashlar(ISSUE + "--role client --name a").expect(0);
+    Credentials server = Credentials.load(dir.resolve("out"));
+    server.peers().revoke(Map.of("a", System.currentTimeMillis()));
+    ashlar("security init $D/new").expect(0);
+    Files.writeString(
+        dir.resolve("new/ca.pem"),
+        Files.readString(dir.resolve("ca/ca.pem")),
+        StandardOpenOption.APPEND);
+    for (String ca : List.of("ca", "new")) {
+      ashlar("security renew $D/" + ca + " $D/out").expect(0);
+      assertTrue(server.peers().isRevoked(Credentials.load(dir.resolve("out")).identity()), ca);
+    }
+    ashlar(ISSUE + "--role client --name a").expect(0);
+    assertFalse(server.peers().isRevoked(Credentials.load(dir.resolve("out")).identity()));
   }
 
   @Test

@@ -120,6 +120,18 @@ public final class CertificateAuthority {
    */
   public Credentials issue(PeerIdentity holder, List<String> hosts, Duration validity, Path out)
       throws IOException {
+    return issue(holder, hosts, validity, out, Instant.MAX);
+  }
+
+  /**
+   * Like {@link #issue(PeerIdentity, List, Duration, Path)}, for a name that was issued earlier.
+   *
+   * @param firstIssue a revocation since this time applies to the new certificate too. A time in
+   *     the future counts as the present
+   */
+  public Credentials issue(
+      PeerIdentity holder, List<String> hosts, Duration validity, Path out, Instant firstIssue)
+      throws IOException {
     Instant now = Instant.now();
     if (now.isAfter(expires())) {
       throw new AshlarException(
@@ -129,7 +141,9 @@ public final class CertificateAuthority {
     // Nobody renews such a long certificate, so it must outlive the correction of a wrong clock.
     Instant start =
         validity.compareTo(DEFAULT_CA_VALIDITY) < 0 ? now.minus(CLOCK_SKEW) : Instant.EPOCH;
-    PeerIdentity identity = holder.withCertificate(Certificates.newSerial(), now, end);
+    PeerIdentity identity =
+        holder.withCertificate(
+            Certificates.newSerial(), Collections.min(List.of(firstIssue, now)), now, end);
     try {
       checkReplaceable(out, identity);
       KeyPair keys = Certificates.newKeyPair();
@@ -144,7 +158,10 @@ public final class CertificateAuthority {
     return Credentials.load(out);
   }
 
-  /** Replaces key and certificate, also expired ones, and keeps the identity, limits and hosts. */
+  /**
+   * Replaces key and certificate, also expired ones, and keeps the identity, limits and hosts.
+   * Revoked credentials stay revoked.
+   */
   public Credentials renew(Path directory, Duration validity) throws IOException {
     Credentials old = Credentials.load(directory);
     if (!PemFiles.isIssuedBy(old.certificate(), trusted)) {
@@ -154,7 +171,7 @@ public final class CertificateAuthority {
               + directory
               + " were issued by another CA: use that CA, or 'ashlar security issue'");
     }
-    return issue(old.identity(), hosts(old), validity, directory);
+    return issue(old.identity(), hosts(old), validity, directory, old.identity().issued());
   }
 
   /**
@@ -163,7 +180,7 @@ public final class CertificateAuthority {
    */
   public Duration term(Credentials credentials) {
     PeerIdentity identity = credentials.identity();
-    long days = Duration.between(identity.issued(), identity.expires()).plusHours(12).toDays();
+    long days = Duration.between(identity.renewed(), identity.expires()).plusHours(12).toDays();
     boolean cut =
         trusted.stream().anyMatch(ca -> ca.getNotAfter().toInstant().equals(identity.expires()));
     return (cut && days < DEFAULT_VALIDITY.toDays()) || days < 1

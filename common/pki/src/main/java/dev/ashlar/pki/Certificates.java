@@ -85,7 +85,8 @@ final class Certificates {
       PrivateKey issuerKey)
       throws GeneralSecurityException, IOException {
     Set<GeneralName> names = new LinkedHashSet<>();
-    names.add(new GeneralName(GeneralName.uniformResourceIdentifier, IdentityUri.encode(identity)));
+    IdentityUri.uris(identity)
+        .forEach(uri -> names.add(new GeneralName(GeneralName.uniformResourceIdentifier, uri)));
     Stream.concat(hosts.stream(), LOOPBACK.stream())
         .map(Certificates::hostName)
         .forEach(names::add);

@@ -161,7 +161,8 @@ class SecureRpcTest {
     ping(client(alice));
     PeerIdentity seen = callers.getFirst();
     assertEquals(
-        ALICE.withCertificate(alice.certificate().getSerialNumber(), seen.issued(), seen.expires()),
+        ALICE.withCertificate(
+            alice.certificate().getSerialNumber(), seen.issued(), seen.issued(), seen.expires()),
         seen);
   }
 

@@ -10,6 +10,7 @@ import dev.ashlar.cli.internal.Action;
 import dev.ashlar.cli.internal.ChoiceOption;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.CompoundCommand;
+import dev.ashlar.cli.internal.Confirmation;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.ClusterAdmin;
@@ -23,7 +24,6 @@ import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.volume.VolumeName;
-import java.io.Console;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -101,7 +101,7 @@ public final class SecurityCommand extends CompoundCommand {
             days),
         Action.of(
             "renew CA DIR...",
-            "replace key and certificate; running processes reload them",
+            "replace key and certificate; running processes reload them, and revoked ones stay revoked",
             SecurityCommand::renew,
             days),
         Action.of(
@@ -117,7 +117,7 @@ public final class SecurityCommand extends CompoundCommand {
             "revoke NAME",
             "disconnect and refuse all certificates issued for NAME so far",
             SecurityCommand::revoke,
-            CommandOptions.flag("yes", "do not ask about a name that the cluster has never seen")),
+            CommandOptions.flag("yes", "also revoke a name that the cluster has never seen")),
         Action.of(
             "revoked",
             "list the revoked names",
@@ -265,6 +265,7 @@ public final class SecurityCommand extends CompoundCommand {
     field(in, "CA", credentials.certificate().getIssuerX500Principal());
     field(in, "Serial", identity.serial().toString(16));
     field(in, "Issued", identity.issued());
+    field(in, "Renewed", identity.renewed().equals(identity.issued()) ? null : identity.renewed());
     field(in, "Expires", identity.expires());
     credentials.checkValidity();
   }
@@ -279,15 +280,13 @@ public final class SecurityCommand extends CompoundCommand {
     try (Connection connection = Connection.open(in)) {
       ClusterAdmin admin = connection.fs().admin();
       if (!in.has("yes") && connection.fs().credentials() != null && isUnknown(admin, name)) {
-        question(
-            in,
-            "cluster has never seen credentials named '"
-                + name
-                + "' (see 'ashlar security list').");
+        confirmUnknown(in, name);
       }
       Instant until = Instant.ofEpochMilli(admin.revoke(name).issuedUntilMs());
       print(in, "Revoked all certificates issued for '" + name + "' until " + until + ".");
-      print(in, "Credentials that are issued or renewed for this name later will be valid.");
+      print(
+          in,
+          "They stay revoked if they are renewed. To use the name again, issue new credentials.");
     }
   }
 
@@ -299,14 +298,14 @@ public final class SecurityCommand extends CompoundCommand {
         ErrorCode.PERMISSION);
   }
 
-  /** Only a person can cancel. A script gets a warning, and goes on. */
-  private static void question(Invocation in, String doubt) throws FailedException {
-    Console console = in.terminal().errIsTerminal() ? System.console() : null;
-    if (console == null) {
-      in.terminal().err().println("Warning: the " + doubt);
-    } else if (!String.valueOf(console.readLine("The %s Revoke the name? [y/N] ", doubt))
-        .matches("(?i)\\s*y(es)?\\s*")) {
-      throw new FailedException("Nothing was revoked");
+  /** A mistyped name would leave the intended credentials valid. */
+  private static void confirmUnknown(Invocation in, String name) throws IOException {
+    String doubt = "The cluster has never seen credentials named '" + name + "'";
+    if (!Confirmation.isPossible(in.terminal())
+        || !Confirmation.ask(in.terminal(), doubt + ". Revoke the name?")) {
+      throw new FailedException(
+          doubt
+              + ", so nothing was revoked: check the name with 'ashlar security list', or add --yes");
     }
   }
 

@@ -12,6 +12,7 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -21,6 +22,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a new host needs to join a cluster, as one line of text. It is secret: for a server it holds
@@ -28,8 +30,15 @@ import java.util.zip.GZIPOutputStream;
  *
  * @param peers the masters, as NAME=RAFT/CLIENT; none for the first host
  * @param files the text of PEM files, by name
+ * @param issued when 'invite' issued the name, so that a later revocation applies to the host that
+ *     joins with it; null for the first host, and in an invitation of a release before 0.8.0
  */
-record Invitation(String name, List<String> peers, boolean encrypted, Map<String, String> files) {
+record Invitation(
+    String name,
+    List<String> peers,
+    boolean encrypted,
+    Map<String, String> files,
+    @Nullable Instant issued) {
   private static final String PREFIX = "ashlar-invitation-";
   private static final String VERSION = "1:";
   private static final int MAX_BYTES = 64 << 10;
@@ -45,7 +54,12 @@ record Invitation(String name, List<String> peers, boolean encrypted, Map<String
         files.put(file, Files.readString(directory.resolve(file)));
       }
     }
-    return new Invitation(name, peers, encrypted, files);
+    return new Invitation(
+        name,
+        peers,
+        encrypted,
+        files,
+        peers.isEmpty() ? null : Instant.ofEpochMilli(System.currentTimeMillis()));
   }
 
   /** Returns a name that suits a server, a master and a certificate. */
@@ -78,12 +92,15 @@ record Invitation(String name, List<String> peers, boolean encrypted, Map<String
     }
     Properties fields = new Properties();
     byte[] packed;
+    Instant issued;
     try {
       String body = text.substring(start.end());
       packed = Base64.getMimeDecoder().decode(body.substring(0, Math.max(0, body.indexOf('.'))));
       try (InputStream unpacked = new GZIPInputStream(new ByteArrayInputStream(packed))) {
         fields.load(new ByteArrayInputStream(unpacked.readNBytes(MAX_BYTES)));
       }
+      String issuedMs = fields.getProperty("issued");
+      issued = issuedMs == null ? null : Instant.ofEpochMilli(Long.parseLong(issuedMs));
     } catch (IOException | IllegalArgumentException e) {
       throw new FailedException("The invitation is damaged or incomplete: copy it again", e);
     }
@@ -95,7 +112,8 @@ record Invitation(String name, List<String> peers, boolean encrypted, Map<String
         checkName(fields.getProperty("name", "")),
         List.of(fields.getProperty("peers", "").split(",", -1)),
         Boolean.parseBoolean(fields.getProperty("encrypted")),
-        files);
+        files,
+        issued);
   }
 
   String encode() throws IOException {
@@ -104,6 +122,9 @@ record Invitation(String name, List<String> peers, boolean encrypted, Map<String
     fields.setProperty("name", name);
     fields.setProperty("peers", String.join(",", peers));
     fields.setProperty("encrypted", Boolean.toString(encrypted));
+    if (issued != null) {
+      fields.setProperty("issued", Long.toString(issued.toEpochMilli()));
+    }
     ByteArrayOutputStream packed = new ByteArrayOutputStream();
     try (OutputStream out = new GZIPOutputStream(packed)) {
       fields.store(out, null);

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.security.PeerIdentity;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import org.apache.commons.cli.Options;
 
@@ -65,7 +66,8 @@ public final class InviteCommand extends DescribedCommand {
             PeerIdentity.of(
                 name, in.has("client") ? IdentityRole.CLIENT : IdentityRole.REPLICATION),
             List.of(),
-            temporary);
+            temporary,
+            Instant.now());
       }
       List<String> peers =
           cluster.status().masters().stream()

@@ -102,9 +102,11 @@ final class LinuxMachine implements Machine {
   }
 
   @Override
-  public void issue(Path ca, PeerIdentity holder, List<String> hostNames, Path directory)
+  public void issue(
+      Path ca, PeerIdentity holder, List<String> hostNames, Path directory, Instant firstIssue)
       throws IOException {
-    var _ = CertificateAuthority.open(ca).issue(holder, hostNames, validity(), directory);
+    var _ =
+        CertificateAuthority.open(ca).issue(holder, hostNames, validity(), directory, firstIssue);
   }
 
   @Override

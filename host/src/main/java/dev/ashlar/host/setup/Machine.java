@@ -9,6 +9,7 @@ import dev.ashlar.protocol.security.PeerIdentity;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 
 /**
@@ -40,8 +41,13 @@ interface Machine {
   /** Fails unless a directory holds a CA with its key. */
   void requireCa(Path directory) throws IOException;
 
-  /** Writes credentials that last as long as the CA, so that nobody has to renew them. */
-  void issue(Path ca, PeerIdentity holder, List<String> hostNames, Path directory)
+  /**
+   * Writes credentials that last as long as the CA, so that nobody has to renew them.
+   *
+   * @param firstIssue a revocation of the name since this time applies to them
+   */
+  void issue(
+      Path ca, PeerIdentity holder, List<String> hostNames, Path directory, Instant firstIssue)
       throws IOException;
 
   boolean isSuperuser();

@@ -131,7 +131,7 @@ public final class ReaddressCommand extends DescribedCommand {
         "Stop the servers, and configure them for " + address,
         () -> {
           host.run("systemctl", "stop", Host.MASTER_UNIT, Host.SERVER_UNIT);
-          ServerSetup.issueCredentials(host, server.name(), address);
+          HostCredentials.issue(host, server.name(), address, null);
           host.set(host.etc.resolve(HostDefaults.FILE), Map.of("cluster", masters));
           host.set(
               host.serverConfig,

@@ -298,7 +298,11 @@ public final class ReplicationCommand extends CompoundCommand {
       if (job.containsKey(JOB) && hasCa) {
         Path own = home.resolve(OWN_CREDENTIALS);
         host.machine.issue(
-            host.ca, PeerIdentity.of(holder(), IdentityRole.REPLICATION), List.of(), own);
+            host.ca,
+            PeerIdentity.of(holder(), IdentityRole.REPLICATION),
+            List.of(),
+            own,
+            HostCredentials.firstIssue(host, holder(), null));
         host.giveToService(own);
       }
       host.write(

@@ -24,7 +24,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -399,7 +398,12 @@ final class ServerSetup {
     try {
       invitation.unpack(host, temporary);
       Path admin = temporary.resolve("admin");
-      host.machine.issue(temporary, PeerIdentity.of(name, IdentityRole.ADMIN), List.of(), admin);
+      host.machine.issue(
+          temporary,
+          PeerIdentity.of(name, IdentityRole.ADMIN),
+          List.of(),
+          admin,
+          HostCredentials.firstIssue(host, name, invitation.issued()));
       try (Cluster cluster =
           new Cluster(host, new HostDefaults(masters, admin), in.terminal(), deadline)) {
         return question.ask(cluster);
@@ -412,23 +416,7 @@ final class ServerSetup {
   private void writeCredentials() throws IOException {
     host.mark(host.etc);
     invitation.unpack(host, host.ca);
-    issueCredentials(host, name, address);
-  }
-
-  static void issueCredentials(Host host, String name, String address) throws IOException {
-    Host.makeDirectory(host.credentials, 0755);
-    List<String> hosts =
-        Stream.of(name, address.replaceAll("[\\[\\]]", ""))
-            .filter(text -> !text.contains("_"))
-            .distinct()
-            .toList();
-    for (IdentityRole role : EnumSet.complementOf(EnumSet.of(IdentityRole.REPLICATION))) {
-      Path directory = host.credentials.resolve(role.label());
-      host.machine.issue(host.ca, PeerIdentity.of(name, role), hosts, directory);
-      if (role != IdentityRole.ADMIN) {
-        host.giveToService(directory);
-      }
-    }
+    HostCredentials.issue(host, name, address, invitation.issued());
   }
 
   private void configure(String masterName, Path masterDirectory, List<DiskDir> disks)

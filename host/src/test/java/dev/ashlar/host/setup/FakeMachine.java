@@ -33,6 +33,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -476,7 +477,8 @@ final class FakeMachine implements Machine {
   }
 
   @Override
-  public void issue(Path ca, PeerIdentity holder, List<String> hostNames, Path directory)
+  public void issue(
+      Path ca, PeerIdentity holder, List<String> hostNames, Path directory, Instant firstIssue)
       throws IOException {
     effect("issue " + directory);
     assertTrue(Files.exists(ca.resolve(CertificateAuthority.KEY_FILE)), "the CA has no key");

@@ -19,7 +19,8 @@ class InvitationTest {
           "host2",
           List.of("host1-0a1b=10.0.0.1:7425/10.0.0.1:7420"),
           true,
-          Map.of("ca.pem", "certificate\n", "ca-key.pem", "key\n"));
+          Map.of("ca.pem", "certificate\n", "ca-key.pem", "key\n"),
+          null);
 
   /** {@link #SAMPLE} in format 1. */
   private static final String STORED =

@@ -43,7 +43,9 @@ public final class CredentialRegister {
     long nowMs = metadata.world().wallMs();
     long issuedMs = peer.issued().toEpochMilli();
     SeenCredential known = seen.get(peer.name());
-    if ((known == null || known.issuedMs() < issuedMs || nowMs - known.seenMs() > REFRESH_MS)
+    if ((known == null
+            || isOlder(known, issuedMs, peer.expires().toEpochMilli())
+            || nowMs - known.seenMs() > REFRESH_MS)
         && unsaved.size() < MAX_NAMES) {
       if (seen.size() >= MAX_NAMES) {
         seen.clear();
@@ -62,9 +64,16 @@ public final class CredentialRegister {
 
   /** A name can have several certificates in use. The list shows the one that was issued last. */
   private static SeenCredential newest(SeenCredential known, SeenCredential now) {
-    SeenCredential c = known.issuedMs() > now.issuedMs() ? known : now;
+    SeenCredential c = isOlder(now, known.issuedMs(), known.expiresMs()) ? known : now;
     return new SeenCredential(
         c.name(), c.role(), c.limits(), c.issuedMs(), c.expiresMs(), now.seenMs());
+  }
+
+  /** A renewal keeps the time of issue, so the later expiry identifies it. */
+  private static boolean isOlder(SeenCredential entry, long issuedMs, long expiresMs) {
+    return entry.issuedMs() == issuedMs
+        ? entry.expiresMs() < expiresMs
+        : entry.issuedMs() < issuedMs;
   }
 
   private static String limits(PeerIdentity peer) {

@@ -16,7 +16,8 @@ final class SecurityChecksTest {
   }
 
   private static PeerIdentity valid(IdentityRole role, int from, int until) {
-    return PeerIdentity.of("a", role).withCertificate(BigInteger.ONE, day(from), day(until));
+    return PeerIdentity.of("a", role)
+        .withCertificate(BigInteger.ONE, day(from - 1000), day(from), day(until));
   }
 
   private static int warnings(int today, PeerIdentity... certificates) {

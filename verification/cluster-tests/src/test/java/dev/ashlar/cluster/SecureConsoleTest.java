@@ -101,7 +101,7 @@ class SecureConsoleTest {
 
       browser.open(runAs("operator", "console").mustSucceed().out().strip());
       browser.awaitText(".hosts", "server-3");
-      runAs("admin", "security", "revoke", "operator").mustSucceed();
+      runAs("admin", "security", "revoke", "operator", "--yes").mustSucceed();
       browser.awaitText("main", "Log in");
     }
   }
@@ -134,7 +134,7 @@ class SecureConsoleTest {
           ErrorCode.PERMISSION,
           assertThrows(AshlarException.class, () -> poll.loginLink("127.0.0.1:" + port, LIMIT))
               .code());
-      runAs("admin", "security", "revoke", "prometheus").mustSucceed();
+      runAs("admin", "security", "revoke", "prometheus", "--yes").mustSucceed();
       Await.until("the scraper is refused", LIMIT, () -> get(http, "metrics").statusCode() == 403);
     }
   }

@@ -22,14 +22,23 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>ashlar://client/alice?issued=1767225600000&amp;uid=1000&amp;gid=100&amp;path=%2Fhome</pre>
  *
- * <p>An unknown parameter makes the certificate invalid, because it may be a limit.
+ * <p>An unknown parameter makes the certificate invalid, because it may be a limit. The time of a
+ * renewal is therefore a second name, {@code urn:ashlar:renewed:MS}, which older releases ignore.
  */
 public final class IdentityUri {
   private static final String SCHEME = "ashlar://";
+  private static final String RENEWED = "urn:ashlar:renewed:";
   private static final Pattern FORM = Pattern.compile(SCHEME + "([^/]+)/([^?]+)(?:\\?(.+))?");
   private static final Integer URI_NAME_TYPE = 6;
 
   private IdentityUri() {}
+
+  /** The URIs of a certificate for this identity. */
+  public static List<String> uris(PeerIdentity identity) {
+    return identity.renewed().equals(identity.issued())
+        ? List.of(encode(identity))
+        : List.of(encode(identity), RENEWED + identity.renewed().toEpochMilli());
+  }
 
   public static String encode(PeerIdentity identity) {
     StringBuilder uri = new StringBuilder(SCHEME);
@@ -61,28 +70,33 @@ public final class IdentityUri {
   /** Reads the identity that a certificate claims. Does not verify the certificate. */
   public static PeerIdentity decode(X509Certificate certificate) throws CertificateException {
     Collection<List<?>> names = certificate.getSubjectAlternativeNames();
-    List<String> uris =
+    List<String> all =
         names == null
             ? List.of()
             : names.stream()
                 .filter(name -> URI_NAME_TYPE.equals(name.getFirst()))
                 .map(name -> String.valueOf(name.get(1)))
-                .filter(uri -> uri.startsWith(SCHEME))
                 .toList();
+    List<String> uris = all.stream().filter(uri -> uri.startsWith(SCHEME)).toList();
     Matcher parts = FORM.matcher(uris.size() == 1 ? uris.getFirst() : "");
     if (!parts.matches()) {
       throw new CertificateException("the certificate does not name one Ashlar identity");
     }
     try {
-      return decode(parts, certificate);
+      return decode(parts, all, certificate);
     } catch (IllegalArgumentException e) {
       throw new CertificateException("the certificate's identity is invalid: " + e.getMessage(), e);
     }
   }
 
-  private static PeerIdentity decode(Matcher parts, X509Certificate certificate) {
+  private static PeerIdentity decode(
+      Matcher parts, List<String> uris, X509Certificate certificate) {
     Map<String, String> parameters = parameters(parts.group(3));
-    String issued = parameters.remove("issued");
+    String issuedMs = parameters.remove("issued");
+    Instant issued =
+        issuedMs == null
+            ? certificate.getNotBefore().toInstant()
+            : Instant.ofEpochMilli(Long.parseLong(issuedMs));
     String groups = parameters.remove("groups");
     PeerIdentity identity =
         new PeerIdentity(
@@ -94,9 +108,12 @@ public final class IdentityUri {
             parameters.remove("volume"),
             parameters.remove("read-only", "true"),
             certificate.getSerialNumber(),
-            issued == null
-                ? certificate.getNotBefore().toInstant()
-                : Instant.ofEpochMilli(Long.parseLong(issued)),
+            issued,
+            uris.stream()
+                .filter(uri -> uri.startsWith(RENEWED))
+                .map(uri -> Instant.ofEpochMilli(Long.parseLong(uri.substring(RENEWED.length()))))
+                .findFirst()
+                .orElse(issued),
             certificate.getNotAfter().toInstant(),
             groups == null
                 ? List.of()

@@ -12,8 +12,10 @@ import org.jspecify.annotations.Nullable;
  * @param uid null, together with {@code gid}, for a trusted host that speaks for its local users
  * @param path the accessible subtree, absolute and normalized; null if none is named
  * @param volume the accessible volume; null if none is named
- * @param issued by the CA's clock, in milliseconds. The certificate is valid from an earlier time,
- *     to allow for clock skew
+ * @param issued when the name was issued, by the CA's clock, in milliseconds. A renewal keeps this
+ *     time, so a revocation also applies to the renewed certificate
+ * @param renewed when this certificate was signed. It is valid from an earlier time, to allow for
+ *     clock skew
  * @param groups the supplementary groups of {@code uid}
  */
 public record PeerIdentity(
@@ -26,6 +28,7 @@ public record PeerIdentity(
     boolean readOnly,
     BigInteger serial,
     Instant issued,
+    Instant renewed,
     Instant expires,
     List<Integer> groups) {
   /** The most supplementary groups. */
@@ -70,7 +73,7 @@ public record PeerIdentity(
       BigInteger serial,
       Instant issued,
       Instant expires) {
-    this(name, role, uid, gid, path, volume, readOnly, serial, issued, expires, List.of());
+    this(name, role, uid, gid, path, volume, readOnly, serial, issued, issued, expires, List.of());
   }
 
   /** An identity without limits that is not yet tied to a certificate. */
@@ -103,32 +106,34 @@ public record PeerIdentity(
 
   public PeerIdentity withUser(int newUid, int newGid) {
     return new PeerIdentity(
-        name, role, newUid, newGid, path, volume, readOnly, serial, issued, expires, groups);
+        name, role, newUid, newGid, path, volume, readOnly, serial, issued, renewed, expires,
+        groups);
   }
 
   public PeerIdentity withGroups(List<Integer> ids) {
     return new PeerIdentity(
-        name, role, uid, gid, path, volume, readOnly, serial, issued, expires, ids);
+        name, role, uid, gid, path, volume, readOnly, serial, issued, renewed, expires, ids);
   }
 
   public PeerIdentity withPath(@Nullable String limit) {
     return new PeerIdentity(
-        name, role, uid, gid, limit, volume, readOnly, serial, issued, expires, groups);
+        name, role, uid, gid, limit, volume, readOnly, serial, issued, renewed, expires, groups);
   }
 
   public PeerIdentity withVolume(@Nullable String limit) {
     return new PeerIdentity(
-        name, role, uid, gid, path, limit, readOnly, serial, issued, expires, groups);
+        name, role, uid, gid, path, limit, readOnly, serial, issued, renewed, expires, groups);
   }
 
   public PeerIdentity withReadOnly(boolean limit) {
     return new PeerIdentity(
-        name, role, uid, gid, path, volume, limit, serial, issued, expires, groups);
+        name, role, uid, gid, path, volume, limit, serial, issued, renewed, expires, groups);
   }
 
-  public PeerIdentity withCertificate(BigInteger number, Instant from, Instant until) {
+  public PeerIdentity withCertificate(
+      BigInteger number, Instant firstIssue, Instant signed, Instant until) {
     return new PeerIdentity(
-        name, role, uid, gid, path, volume, readOnly, number, from, until, groups);
+        name, role, uid, gid, path, volume, readOnly, number, firstIssue, signed, until, groups);
   }
 
   /** For logs and messages, such as {@code client 'alice'}. */

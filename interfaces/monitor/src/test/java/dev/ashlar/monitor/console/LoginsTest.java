@@ -37,7 +37,7 @@ class LoginsTest {
     String link = logins.createLink(ADMIN);
     String session = session(ADMIN);
     String expiringCertificate =
-        session(ADMIN.withCertificate(BigInteger.ONE, now, now.plusSeconds(1)));
+        session(ADMIN.withCertificate(BigInteger.ONE, now, now, now.plusSeconds(1)));
     now = now.plus(Logins.LINK_LIFETIME);
     assertFalse(logins.logIn(link).isPresent());
     assertFalse(logins.isLoggedIn(expiringCertificate));
