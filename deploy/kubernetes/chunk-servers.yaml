@@ -74,6 +74,7 @@ spec:
             - chunk-server
             - --name=$(POD)
             - --http=0.0.0.0:7439
+            - --insecure
             - --listen=$(POD).chunk-server:7430
             - --masters=$(ASHLAR_CLUSTER)
             - --disk=/data/disk1

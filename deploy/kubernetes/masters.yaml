@@ -74,6 +74,7 @@ spec:
             - master
             - --name=$(POD)
             - --http=0.0.0.0:7429
+            - --insecure
             - --dir=/data/metadata/master
             - --policy=rs-4-2
             - --client=$(POD).master:7420

@@ -194,6 +194,9 @@ spec:
             - {{ .role }}
             - --name=$(POD)
             - --http=0.0.0.0:{{ .http }}
+            {{- if not $values.tls }}
+            - --insecure
+            {{- end }}
             {{- toYaml .args | nindent 12 }}
           ports:
             - {name: http, containerPort: {{ .http }}}

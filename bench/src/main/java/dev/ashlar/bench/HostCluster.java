@@ -139,7 +139,7 @@ final class HostCluster extends BenchCluster {
     List<String> command = new ArrayList<>(host.prefix());
     command.add(settings.program());
     command.addAll(arguments);
-    command.addAll(List.of("--name=" + name, "--pid-file=" + directory.pid(name)));
+    command.addAll(List.of("--name=" + name, "--pid-file=" + directory.pid(name), "--insecure"));
     commands.put(name, command);
   }
 

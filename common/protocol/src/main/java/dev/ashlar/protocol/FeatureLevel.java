@@ -213,6 +213,9 @@ public final class FeatureLevel {
   /** A change of a name can depend on the inode that it names, and on a lease. */
   public static final int GUARDED_CHANGES = 8;
 
+  /** An NBD gateway without credentials needs --insecure to open a cluster to the network. */
+  public static final int GATEWAY_CONSENT = 8;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 8;
 

@@ -28,6 +28,7 @@ import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
@@ -128,6 +129,11 @@ public final class ChunkServerCommand extends DescribedCommand {
     String description = "Chunk server " + config.name();
     HttpSettings http =
         HttpOption.read(a, HttpOption.CHUNK_SERVER_PORT, a.ownAddress("listen", DEFAULT_PORT));
+    a.requireProtection(
+        config.disks().stream().noneMatch(disk -> DiskHome.exists(disk.path())),
+        credentials,
+        http,
+        Map.of("listen", DEFAULT_PORT));
     return ServerRunner.serve(
         a,
         description,

@@ -16,6 +16,7 @@ import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.master.server.MasterIdentity;
 import dev.ashlar.master.server.RecoveryFence;
 import dev.ashlar.master.server.Rejoin;
 import dev.ashlar.monitor.HttpSettings;
@@ -28,6 +29,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
@@ -145,7 +147,7 @@ public final class MasterCommand extends DescribedCommand {
         CommandOptions.value("map-size", "SIZE", "maximum size of the metadata store (default 1t)"),
         CommandOptions.flag(
             "no-read-lease",
-            "confirm every read with the other masters; for machines that may be suspended or live-migrated"),
+            "confirm every read with the other masters, without relying on clocks"),
         CommandOptions.flag(
             "accept-torn-end",
             "start although the end of the log is unreadable; only if a power failure left no majority"),
@@ -165,6 +167,11 @@ public final class MasterCommand extends DescribedCommand {
     }
     Start start = prepare(a, config, RunningMaster.Jobs.OWN_PROCESS);
     HttpSettings http = HttpOption.read(a, HttpOption.MASTER_PORT, config.clientAddress());
+    a.requireProtection(
+        MasterIdentity.nameOf(config.dir()).isEmpty(),
+        config.credentials(),
+        http,
+        Map.of("client", CLIENT_PORT, "raft", RAFT_PORT));
     String description = "Master " + config.name();
     return ServerRunner.serve(
         a,

@@ -12,8 +12,10 @@ import dev.ashlar.cli.internal.config.PathSyntax;
 import dev.ashlar.cli.internal.config.Setting;
 import dev.ashlar.cli.internal.config.ValueSyntax;
 import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.cli.remote.InsecureOption;
 import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.host.config.LiteralDirectories;
+import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -26,6 +28,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -66,6 +69,7 @@ public final class ServerArguments {
             CommandOptions.flag(
                 CHECK_CONFIG, "print the effective settings and exit without starting"),
             CredentialsOption.option(),
+            InsecureOption.option(),
             CommandOptions.flag(REQUIRE_ENCRYPTION, "refuse a directory that is not on LUKS"))
         .addOptions(HttpOption.INSTANCE.options())
         .addOption(CommandOptions.value(PID_FILE, "FILE", "write the process id to this file"))
@@ -236,6 +240,33 @@ public final class ServerArguments {
       return credentials;
     } catch (AshlarException e) {
       throw new UsageException(e.getMessage(), e);
+    }
+  }
+
+  /**
+   * Keeps a new server without credentials on loopback, unless it has --insecure. A server that has
+   * run before starts as it did, so that an upgrade does not stop it.
+   *
+   * @param keys the settings that hold its addresses, each with its default port
+   */
+  void requireProtection(
+      boolean isNew,
+      @Nullable Credentials credentials,
+      @Nullable HttpSettings http,
+      Map<String, Integer> keys)
+      throws UsageException {
+    if (on(InsecureOption.NAME) || credentials != null || !isNew) {
+      return;
+    }
+    String remedy = "give it --credentials (see docs/operate/BY-HAND.md)";
+    for (Map.Entry<String, Integer> key : new TreeMap<>(keys).entrySet()) {
+      InsecureOption.requireLoopback(
+          key.getKey(),
+          Addresses.resolve(items(key.getKey(), false).getFirst(), key.getValue()),
+          remedy);
+    }
+    if (http != null) {
+      InsecureOption.requireLoopback(HttpOption.NAME, http.address(), remedy);
     }
   }
 

@@ -80,6 +80,11 @@ public record LocalHttp(ClusterSettings settings) {
     }
   }
 
+  /** Whether the user has named an address for a cluster without credentials. */
+  boolean isChosenWithoutCredentials() {
+    return !settings.secure() && !List.of(AUTO, HttpOption.OFF).contains(settings.http());
+  }
+
   private int position(String name) {
     int master = settings.masterNames().indexOf(name);
     return master >= 0 ? master : settings.masters() + settings.serverNames().indexOf(name);

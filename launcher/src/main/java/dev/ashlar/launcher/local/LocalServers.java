@@ -3,6 +3,7 @@ package dev.ashlar.launcher.local;
 import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.internal.process.JavaCommand;
 import dev.ashlar.cli.internal.process.JavaCommand.Kind;
+import dev.ashlar.cli.remote.InsecureOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -104,6 +105,9 @@ public record LocalServers(ClusterDirectory directory, ClusterSettings settings)
   public List<String> arguments(Member m) {
     List<String> arguments = new ArrayList<>(m.arguments);
     arguments.add("--http=" + new LocalHttp(settings).of(m.name));
+    if (new LocalHttp(settings).isChosenWithoutCredentials()) {
+      arguments.add("--" + InsecureOption.NAME); // 'up' has checked the address
+    }
     Collections.addAll(arguments, "--pid-file", directory.pid(m.name).toString());
     Collections.addAll(arguments, "--log", directory.log(m.name).toString());
     return arguments;

@@ -7,7 +7,10 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.config.Addresses;
+import dev.ashlar.cli.internal.config.Setting;
 import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.cli.remote.InsecureOption;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.server.BusyWorkload;
 import dev.ashlar.host.server.HttpOption;
@@ -98,6 +101,7 @@ public final class UpCommand extends DescribedCommand {
             CommandOptions.flag("processes", "run each server in a separate process"),
             CommandOptions.flag(
                 "secure", "require mutual TLS; an administrator is in D/credentials/admin"),
+            InsecureOption.option(),
             CommandOptions.flag(
                 "detach", "run in the background; return when the cluster is ready"));
     ServerSettings.addTo(options);
@@ -122,15 +126,19 @@ public final class UpCommand extends DescribedCommand {
     ClusterSettings requested = requestedSettings(in);
     if (!Files.exists(directory.settings())) {
       requested.check(); // before anything is created
+      requireProtectedConsole(in, requested);
     }
     directory.create();
     LocalCluster cluster;
     LocalCluster.Started started;
     try (var _ = directory.lock()) {
       boolean known = Files.exists(directory.settings());
-      ClusterSettings settings =
-          known ? merged(ClusterSettings.load(directory.settings()), requested, in) : requested;
+      ClusterSettings kept = known ? ClusterSettings.load(directory.settings()) : requested;
+      ClusterSettings settings = known ? merged(kept, requested, in) : requested;
       settings.check();
+      if (!settings.http().equals(kept.http())) {
+        requireProtectedConsole(in, settings);
+      }
       boolean becomesUsed = settings.each().used() && !settings.formed();
       if (!settings.secure() && !in.text(CredentialsOption.NAME, "").isEmpty()) {
         throw new UsageException("A local cluster creates its own credentials: use --secure");
@@ -147,6 +155,16 @@ public final class UpCommand extends DescribedCommand {
       cluster.startS3(in.has("s3"));
     }
     return cluster.supervise(started);
+  }
+
+  private static void requireProtectedConsole(Invocation in, ClusterSettings settings)
+      throws UsageException {
+    if (new LocalHttp(settings).isChosenWithoutCredentials() && !in.has(InsecureOption.NAME)) {
+      InsecureOption.requireLoopback(
+          HttpOption.NAME,
+          Addresses.resolve(Setting.flag("--http", settings.http()), HttpOption.MASTER_PORT),
+          "add --secure");
+    }
   }
 
   /** Replaces --master-count and --server-count with --masters and --servers. */

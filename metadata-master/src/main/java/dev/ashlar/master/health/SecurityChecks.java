@@ -3,6 +3,7 @@ package dev.ashlar.master.health;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.Exposure;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import java.time.Duration;
@@ -13,21 +14,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Warns of expiring certificates, and of a cluster on a network without any. */
 public final class SecurityChecks {
   private static final Duration NOTICE = Duration.ofDays(30);
-  private static final Pattern LOOPBACK =
-      Pattern.compile("(?i)(localhost|127(\\.\\d+){3}|\\[?[0:]*:0*1]?):\\d+");
 
   private SecurityChecks() {}
-
-  public static boolean isLoopback(String address) {
-    return LOOPBACK.matcher(address).matches();
-  }
 
   /** Covers the leader's certificate and those of the servers and clients connected to it. */
   public static List<Problem> reasons(
@@ -49,7 +43,7 @@ public final class SecurityChecks {
   /** Does not resolve host names, because a health check must not wait. */
   static List<Problem> exposed(List<String> addresses) {
     return addresses.stream()
-        .filter(address -> !address.isEmpty() && !isLoopback(address))
+        .filter(address -> !address.isEmpty() && !Exposure.isLoopback(address))
         .limit(1)
         .map(address ->
             Problem.of(
@@ -80,7 +74,7 @@ public final class SecurityChecks {
 
   /** How early a certificate's expiry is reported. A client's may be short-lived on purpose. */
   private static Duration warningPeriod(PeerIdentity identity) {
-    Duration third = Duration.between(identity.issued(), identity.expires()).dividedBy(3);
+    Duration third = Duration.between(identity.renewed(), identity.expires()).dividedBy(3);
     return identity.role() == IdentityRole.CLIENT && third.compareTo(NOTICE) < 0 ? third : NOTICE;
   }
 }

@@ -6,7 +6,6 @@ import dev.ashlar.master.health.DriveRemedy;
 import dev.ashlar.master.health.ErrorChecks;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.RecentErrors;
-import dev.ashlar.master.health.SecurityChecks;
 import dev.ashlar.master.health.SmartChecks;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
@@ -33,6 +32,7 @@ import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
 import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.security.Exposure;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -214,7 +214,7 @@ public final class DiskLedgerService {
   /** A disk that has failed has its own reason, and a trial cluster needs no ashlar-smart. */
   private List<SmartChecks.Warning> warnings(long disk) {
     DiskView view = liveness.disk(disk);
-    boolean trial = SecurityChecks.isLoopback(view.address());
+    boolean trial = Exposure.isLoopback(view.address());
     return ledger.drives(disk).stream()
         .filter(_ -> view.health() != Health.LOST)
         .filter(drive -> !trial || !drive.smartProblem().equals(Drive.NOT_COLLECTED))

@@ -92,7 +92,7 @@ final class TortureCluster implements AutoCloseable {
   private List<String> command(String name, int index, List<String> flags) {
     boolean master = index < plan.masters();
     List<String> arguments = new ArrayList<>(List.of(master ? "master" : "chunk-server"));
-    arguments.addAll(List.of("--name", name, "--log", log(index).toString()));
+    arguments.addAll(List.of("--name", name, "--log", log(index).toString(), "--insecure"));
     arguments.addAll(flags);
     return network.at(index, program.command(master, arguments));
   }

@@ -15,11 +15,14 @@ import dev.ashlar.cli.internal.process.Logs;
 import dev.ashlar.cli.internal.process.ShutdownHook;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.cli.remote.InsecureOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.rpc.PayloadPool;
 import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.Exposure;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.nbd.CacheMode;
 import dev.ashlar.volume.nbd.Exports;
@@ -52,7 +55,8 @@ public final class NbdCommand extends DescribedCommand {
         Exports each volume as NAME and each snapshot, read-only, as NAME@SNAP. Runs in the foreground
         and stores nothing locally. A write is answered once it is durable. One gateway writes a volume
         at a time, and any number can read it. With --credentials, NBD clients need TLS and a
-        certificate of the cluster. Without them there is no authentication.
+        certificate of the cluster. Without them there is no authentication, so --listen beyond
+        loopback needs --insecure.
         """,
         "ashlar nbd",
         "ashlar nbd --socket /run/ashlar/nbd.sock --read-only");
@@ -64,6 +68,7 @@ public final class NbdCommand extends DescribedCommand {
     return CommandOptions.add(
         Connection.options().addOptions(http.options()),
         CommandOptions.value("listen", "HOST:PORT", "TCP address; default " + DEFAULT_ADDRESS),
+        InsecureOption.option(),
         CommandOptions.value("socket", "PATH", "listen on a Unix socket instead"),
         CommandOptions.flag(
             "no-tls", "with --socket: rely on its file permissions instead of certificates"),
@@ -101,6 +106,12 @@ public final class NbdCommand extends DescribedCommand {
             AshlarFileSystem.connect(
                 clientConfig(in, memory), CredentialsOption.loadForServing(in));
         GatewayMonitor monitor = http.open(in, fs.credentials(), 1)) {
+      if (fs.credentials() == null
+          && !in.has(InsecureOption.NAME)
+          && wouldOpenCluster(fs, address)) {
+        InsecureOption.requireLoopback(
+            "listen", address, "turn security on (see docs/operate/SECURITY.md)");
+      }
       KnownMasters.keep(fs, in);
       fs.admin().announce("nbd", "volumes at " + endpoint);
       String process = "ashlar nbd at " + endpoint + " (pid " + ProcessHandle.current().pid() + ")";
@@ -131,6 +142,18 @@ public final class NbdCommand extends DescribedCommand {
       ShutdownHook.await(() -> stop(server, exports, fs));
       return ExitCode.GOOD;
     }
+  }
+
+  /**
+   * A gateway stores nothing, so its cluster shows whether it may predate the rule: one that is not
+   * upgraded yet, or whose masters are open to the network themselves.
+   */
+  private static boolean wouldOpenCluster(AshlarFileSystem fs, SocketAddress address)
+      throws IOException {
+    return Exposure.isBeyondLoopback(address)
+        && fs.featureLevel() >= FeatureLevel.GATEWAY_CONSENT
+        && fs.admin().status().masters().stream()
+            .allMatch(master -> Exposure.isLoopback(master.clientAddress()));
   }
 
   private static void stop(NbdServer server, VolumeExports exports, AshlarFileSystem fs)
