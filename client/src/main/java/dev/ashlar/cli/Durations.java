@@ -11,6 +11,8 @@ public final class Durations {
   private static final Pattern PART = Pattern.compile("(\\d{1,9}(?:\\.\\d{1,6})?)\\s*([a-z]+)\\s*");
 
   private static final Pattern AMBIGUOUS = Pattern.compile("\\d\\s*M(?![A-Za-z])");
+  private static final Pattern BARE_M = Pattern.compile("\\d\\s*m(?![A-Za-z])");
+  private static final Pattern HOURS = Pattern.compile("\\d\\s*[hH]");
 
   private Durations() {}
 
@@ -21,8 +23,7 @@ public final class Durations {
    */
   public static Duration parse(String text) {
     if (AMBIGUOUS.matcher(text).find()) {
-      throw new IllegalArgumentException(
-          "'" + text + "' is ambiguous: write min for minutes, or mo for months");
+      throw ambiguous(text);
     }
     String parts = text.strip().toLowerCase(Locale.ROOT);
     Matcher part = PART.matcher(parts);
@@ -45,6 +46,23 @@ public final class Durations {
       throw new IllegalArgumentException("'" + text + "' is longer than 292 years");
     }
     return Duration.ofNanos(ns.longValue());
+  }
+
+  /**
+   * Like {@link #parse}, for how long data is protected. Such a term is often meant in months, so a
+   * bare m is refused, unless it follows hours.
+   */
+  public static Duration parseTerm(String text) {
+    Duration term = parse(text);
+    if (BARE_M.matcher(text).find() && !HOURS.matcher(text).find()) {
+      throw ambiguous(text);
+    }
+    return term;
+  }
+
+  private static IllegalArgumentException ambiguous(String text) {
+    return new IllegalArgumentException(
+        "'" + text + "' is ambiguous: write min for minutes, or mo for months");
   }
 
   /** Returns 0 for an unknown unit. */
@@ -75,6 +93,11 @@ public final class Durations {
       return ms / 3_600_000 + "h";
     }
     return ms % 60_000 == 0 && ms != 0 ? ms / 60_000 + "m" : ms / 1_000 + "s";
+  }
+
+  /** Like {@link #exact}, for {@link #parseTerm}. */
+  public static String exactTerm(Duration d) {
+    return exact(d).replaceFirst("m$", "min");
   }
 
   /** Formats for display, in at most two units: 850 ms, 4.2 s, 3 min 20 s, 2 h 5 min, 3 d 4 h. */

@@ -2,6 +2,7 @@ package dev.ashlar.cli;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Function;
 import org.apache.commons.cli.CommandLine;
 import org.jspecify.annotations.Nullable;
 
@@ -70,9 +71,19 @@ public record Invocation(CommandLine line, Terminal terminal) {
   }
 
   public Duration duration(String option, Duration defaultValue) throws UsageException {
+    return duration(option, defaultValue, Durations::parse);
+  }
+
+  /** How long data is protected; see {@link Durations#parseTerm}. */
+  public Duration term(String option, Duration defaultValue) throws UsageException {
+    return duration(option, defaultValue, Durations::parseTerm);
+  }
+
+  private Duration duration(String option, Duration defaultValue, Function<String, Duration> parser)
+      throws UsageException {
     String text = text(option);
     try {
-      return text == null ? defaultValue : Durations.parse(text);
+      return text == null ? defaultValue : parser.apply(text);
     } catch (IllegalArgumentException e) {
       throw new UsageException("--" + option + ": " + e.getMessage(), e);
     }

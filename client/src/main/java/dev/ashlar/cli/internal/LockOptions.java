@@ -68,17 +68,9 @@ public final class LockOptions {
   }
 
   private static Duration term(Invocation in, String option) throws UsageException {
-    Duration term = in.duration(option, Duration.ZERO);
+    Duration term = in.term(option, Duration.ZERO);
     if (term.toSeconds() < 1) {
       throw new UsageException("--" + option + " must be 1s or longer");
-    }
-    if (in.text(option, "").strip().matches("[\\d.]+\\s*m")) {
-      in.terminal()
-          .err()
-          .println(
-              "Warning: in --"
-                  + option
-                  + ", m means minutes. Write mo for months, or min to avoid this warning.");
     }
     return term;
   }

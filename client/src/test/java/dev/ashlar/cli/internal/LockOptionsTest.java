@@ -2,7 +2,6 @@ package dev.ashlar.cli.internal;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Terminal;
@@ -34,12 +33,11 @@ class LockOptionsTest {
   }
 
   @Test
-  void onlyABareMGetsAWarning() throws Exception {
+  void onlyABareMIsRefused() throws Exception {
     assertEquals(Duration.ofMinutes(12), LockOptions.lock(lock("12min")));
     assertEquals(Duration.ofMinutes(90), LockOptions.lock(lock("1h30m")));
     assertEquals(0, errors.size());
-    assertEquals(Duration.ofMinutes(12), LockOptions.setting(lock("12m")));
-    assertTrue(errors.toString(StandardCharsets.UTF_8).contains("minutes"));
+    assertThrows(UsageException.class, () -> LockOptions.setting(lock("12m")));
   }
 
   @Test

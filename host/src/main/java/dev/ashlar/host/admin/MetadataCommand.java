@@ -96,7 +96,7 @@ public final class MetadataCommand extends CompoundCommand {
             CommandOptions.value(
                 "pin",
                 "TIME",
-                "how long the cluster keeps deleted data that the backup refers to (default 24h)")),
+                "with FILE: how long the cluster keeps deleted data that the backup refers to (default 24h)")),
         Action.of(
             "verify [FILE]",
             "check a backup without restoring it, or else have the leader restore its archive as a test",
@@ -168,7 +168,11 @@ public final class MetadataCommand extends CompoundCommand {
 
   private static void backup(Invocation in) throws UsageException, IOException {
     Path file = in.operands().isEmpty() ? null : file(in);
-    Duration pin = in.duration("pin", RecoveryRequest.PinBackup.DEFAULT);
+    if (file == null && in.has("pin")) {
+      throw new UsageException(
+          "--pin keeps the data of a backup in a file: name the FILE, or leave out --pin");
+    }
+    Duration pin = in.term("pin", RecoveryRequest.PinBackup.DEFAULT);
     PrintStream out = in.terminal().out();
     try (Connection connection = Connection.open(in)) {
       ClusterAdmin admin = connection.fs().admin();

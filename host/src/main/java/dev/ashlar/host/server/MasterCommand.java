@@ -347,8 +347,8 @@ public final class MasterCommand extends DescribedCommand {
         a.duration("token-life", t.tokenLife()),
         a.duration("key-age", t.keyAge()),
         a.size("rebuild-rate", t.rebuildBytesPerSecond()),
-        a.duration("max-lock", t.maxLock()),
-        a.duration("max-limited-lock", t.maxLimitedLock()),
+        a.term("max-lock", t.maxLock()),
+        a.term("max-limited-lock", t.maxLimitedLock()),
         a.size("max-locked-volume", t.maxLockedVolumeBytes()));
   }
 

@@ -205,6 +205,10 @@ public final class ServerArguments {
     return value(key, defaultValue, Durations::parse, Durations::exact);
   }
 
+  Duration term(String key, Duration defaultValue) throws UsageException {
+    return value(key, defaultValue, Durations::parseTerm, Durations::exactTerm);
+  }
+
   long size(String key, long defaultValue) throws UsageException {
     return value(key, defaultValue, Sizes::parse, Sizes::exact);
   }
