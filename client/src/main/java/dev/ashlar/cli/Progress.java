@@ -62,7 +62,7 @@ public final class Progress implements AutoCloseable {
 
   /** Shows a step that moves no bytes, in place of the figures. An empty text ends it. */
   public void stage(String text) {
-    stage = text;
+    stage = Terminal.harmless(text);
   }
 
   /** Adds to the expected totals. */

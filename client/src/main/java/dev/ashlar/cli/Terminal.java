@@ -85,9 +85,12 @@ public record Terminal(
         : DEFAULT_COLUMNS;
   }
 
-  /** Untrusted text, such as a file name: escaped on a terminal, unchanged in a pipe. */
+  /**
+   * Untrusted text, such as a file name, for standard output. It is escaped in a pipe too, where it
+   * could forge a line. Only bytes that are not UTF-8 stay as they are there.
+   */
   public String printable(String text) {
-    return outIsTerminal ? harmless(text) : text;
+    return escape(text, outIsTerminal);
   }
 
   /**
@@ -95,12 +98,17 @@ public record Terminal(
    * in JSON syntax.
    */
   public static String harmless(String text) {
+    return escape(text, true);
+  }
+
+  private static String escape(String text, boolean alsoBytes) {
     StringBuilder escaped = new StringBuilder(text.length());
     for (int i = 0; i < text.length(); ) {
       int c = text.codePointAt(i);
       i += Character.charCount(c);
       if (c == 0 && i < text.length() && text.charAt(i) >> 7 == 1) { // a byte that is not UTF-8
-        escaped.append("\\x").append(HexFormat.of().toHexDigits((byte) text.charAt(i++)));
+        char raw = text.charAt(i++);
+        escaped.append(alsoBytes ? "\\x" + HexFormat.of().toHexDigits((byte) raw) : "\0" + raw);
       } else if (SafeText.isUnprintable(c)) {
         escaped.append("\\u").append(HexFormat.of().toHexDigits((char) c));
       } else {

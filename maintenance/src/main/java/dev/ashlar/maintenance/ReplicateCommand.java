@@ -305,7 +305,7 @@ public final class ReplicateCommand extends DescribedCommand {
   }
 
   static void say(Invocation in, String line) {
-    in.terminal().out().println(line + ".");
+    in.terminal().out().println(Terminal.harmless(line) + ".");
     in.terminal().out().flush();
   }
 

@@ -5,6 +5,7 @@ import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.NameLines;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.transfer.Tasks;
@@ -24,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 public final class DuCommand extends FileCommand {
   public DuCommand() {
     super(
-        "du [-s] [-h] [--json] [REMOTE...]",
+        "du [-s] [-h] [-0|--json] [REMOTE...]",
         "show the total size of directory trees",
         """
         Sizes are file lengths in bytes, including holes and excluding redundancy; 'df' shows disk usage.
@@ -38,12 +39,14 @@ public final class DuCommand extends FileCommand {
   public Options options() {
     return Connection.options()
         .addOption(JsonOutput.option())
+        .addOption(NameLines.option())
         .addOption("s", "summarize", false, "show only the total for each operand")
         .addOption("h", "human", false, "show sizes with units, such as 1.5 MiB");
   }
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
+    NameLines.check(in);
     List<String> paths =
         CommandOptions.remotes(in.operands().isEmpty() ? List.of("/") : in.operands());
     try (Connection connection = Connection.open(in)) {
@@ -131,7 +134,7 @@ public final class DuCommand extends FileCommand {
         json.add(new Usage(Paths.normalize(path), total, count - start.files));
       } else {
         String size = in.has("h") ? Sizes.human(total) : Long.toString(total);
-        in.terminal().out().println(size + "\t" + in.terminal().printable(path));
+        NameLines.of(in).print(size + "\t", path);
       }
     }
   }

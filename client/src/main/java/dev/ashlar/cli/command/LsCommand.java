@@ -6,6 +6,7 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.NameLines;
 import dev.ashlar.cli.internal.Times;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.Place;
@@ -29,11 +30,13 @@ import org.jspecify.annotations.Nullable;
 public final class LsCommand extends FileCommand {
   public LsCommand() {
     super(
-        "ls [-l] [-h] [-R] [--json] [--stale] [REMOTE...]",
+        "ls [-l] [-h] [-R] [-0|--json] [--stale] [REMOTE...]",
         "list directories, sorted by name",
         """
         Without REMOTE, lists the root directory. -l shows mode, links, owner, group, size in bytes,
         modification time in the local time zone, and name. --json prints one object per entry, with its full path.
+        Control characters in names are escaped, also in a pipe. -0 prints the raw bytes: with -R or several
+        operands as full paths, and with -l followed by the target of a symbolic link as an entry of its own.
         """,
         "ashlar ls -l /docs",
         "ashlar ls -R /");
@@ -43,6 +46,7 @@ public final class LsCommand extends FileCommand {
   public Options options() {
     return Connection.options()
         .addOption(JsonOutput.option())
+        .addOption(NameLines.option())
         .addOption(CommandOptions.stale())
         .addOption("l", "long", false, "show attributes")
         .addOption("R", "recursive", false, "list subdirectories recursively")
@@ -51,6 +55,7 @@ public final class LsCommand extends FileCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
+    NameLines.check(in);
     List<String> paths =
         CommandOptions.remotes(in.operands().isEmpty() ? List.of("/") : in.operands());
     try (Connection connection = Connection.open(in)) {
@@ -74,18 +79,22 @@ public final class LsCommand extends FileCommand {
     private final boolean attributes;
     private final boolean human;
     private final boolean recursive;
+    private final NameLines lines;
     private boolean printed;
+    private boolean fullPaths;
 
     Listing(RemoteNames files, Invocation in, Json.@Nullable ArrayWriter json) {
       this.files = files;
       this.terminal = in.terminal();
       this.json = json;
+      this.lines = NameLines.of(in);
       this.attributes = in.has("l") || json != null;
       this.human = in.has("h");
       this.recursive = in.has("R");
     }
 
     void print(List<String> paths, OperandRunner each) {
+      fullPaths = lines.raw() && (recursive || paths.size() > 1);
       List<TreeWalk.Node> directories = new ArrayList<>();
       for (String path : paths) {
         each.run(
@@ -133,7 +142,7 @@ public final class LsCommand extends FileCommand {
     }
 
     private void title(String path) {
-      if (json == null) {
+      if (json == null && !fullPaths) {
         terminal.out().println((printed ? "\n" : "") + terminal.printable(path) + ":");
         printed = true;
       }
@@ -145,28 +154,21 @@ public final class LsCommand extends FileCommand {
         return;
       }
       printed = true;
-      String shown = terminal.printable(name);
+      String shown = fullPaths ? path : name;
       if (!attributes) {
-        terminal.out().println(shown);
+        lines.print("", shown);
         return;
       }
       String size = human ? Sizes.human(a.size()) : Long.toString(a.size());
-      String target =
-          a.type() == FileType.SYMLINK
-              ? " -> " + terminal.printable(Objects.toString(target(a), "?"))
-              : "";
-      terminal
-          .out()
-          .printf(
-              "%s %3d %5d %5d %12s %s %s%s%n",
-              ModeText.of(a),
-              a.links(),
-              a.uid(),
-              a.gid(),
-              size,
-              Times.minutes(a.modifiedNs()),
-              shown,
-              target);
+      String columns =
+          "%s %3d %5d %5d %12s %s "
+              .formatted(
+                  ModeText.of(a), a.links(), a.uid(), a.gid(), size, Times.minutes(a.modifiedNs()));
+      if (a.type() == FileType.SYMLINK) {
+        lines.print(columns, shown, Objects.toString(target(a), "?"));
+      } else {
+        lines.print(columns, shown);
+      }
     }
 
     private @Nullable String target(Attr link) throws IOException {

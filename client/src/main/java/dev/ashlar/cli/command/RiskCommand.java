@@ -103,7 +103,7 @@ public final class RiskCommand extends DescribedCommand {
         print(result, in.terminal().out());
         connection.fs().admin().health().reasons().stream()
             .filter(HealthCode.DATA_NARROW::matches)
-            .forEach(reason -> in.terminal().out().println(reason.message()));
+            .forEach(reason -> in.terminal().out().println(Terminal.harmless(reason.message())));
       }
       return result.safe() ? ExitCode.GOOD : ExitCode.FAILED;
     }

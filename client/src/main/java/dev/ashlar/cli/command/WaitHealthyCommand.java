@@ -177,7 +177,8 @@ public final class WaitHealthyCommand extends DescribedCommand {
       this.terminal = terminal;
     }
 
-    void show(String text) {
+    void show(String status) {
+      String text = Terminal.harmless(status);
       if (terminal.errIsTerminal()) {
         terminal.err().print("\r" + text + " ".repeat(Math.max(0, width - text.length())));
         terminal.err().flush();

@@ -16,7 +16,9 @@ public final class ErrorReport {
   public static void print(
       Terminal terminal, boolean json, String line, @Nullable Throwable failure) {
     terminal.out().flush();
-    terminal.err().println(json ? Json.compact(new Report(reason(failure), line)) : line);
+    terminal
+        .err()
+        .println(json ? Json.compact(new Report(reason(failure), line)) : Terminal.harmless(line));
   }
 
   private static String reason(@Nullable Throwable failure) {

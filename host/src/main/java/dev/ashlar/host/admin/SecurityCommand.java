@@ -352,14 +352,7 @@ public final class SecurityCommand extends CompoundCommand {
             in.terminal().out(),
             List.of("NAME", "ROLE", "STATE", "EXPIRES", "LAST SEEN", "LIMITS"),
             all.stream()
-                .map(c ->
-                    List.of(
-                        c.name,
-                        c.role,
-                        c.state,
-                        c.expires,
-                        c.lastSeen,
-                        Terminal.harmless(c.limits)))
+                .map(c -> List.of(c.name, c.role, c.state, c.expires, c.lastSeen, c.limits))
                 .toList());
       }
     }

@@ -3,6 +3,7 @@ package dev.ashlar.host.server;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.process.Logs;
 import dev.ashlar.cli.internal.process.PidFile;
@@ -80,7 +81,7 @@ public final class ServerRunner {
   public static void haltIfFailed(String description, @Nullable Throwable failure) {
     if (failure != null && !ShutdownHook.running()) {
       LOG.error("{} cannot start", description, failure);
-      System.err.println("ashlar: " + Program.explain(failure));
+      System.err.println("ashlar: " + Terminal.harmless(Program.explain(failure)));
       System.err.flush();
       Runtime.getRuntime().halt(ExitCode.FAILED);
     }

@@ -4,6 +4,7 @@ import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.command.JsonOutput;
 import dev.ashlar.cli.internal.Action;
@@ -211,7 +212,7 @@ public final class ReplicationCommand extends CompoundCommand {
           }
           return run(in, job, home);
         } catch (Promotion.JobStopped e) {
-          in.terminal().err().println("ashlar replication: " + e.getMessage());
+          in.terminal().err().println(Terminal.harmless("ashlar replication: " + e.getMessage()));
           return ExitCode.GOOD;
         }
       }

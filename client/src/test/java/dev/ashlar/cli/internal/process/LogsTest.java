@@ -31,6 +31,16 @@ final class LogsTest {
   }
 
   @Test
+  void namesInMessagesAndExceptionsCannotForgeALine() {
+    String name = "/a\nforged\u001b[2J";
+    LogRecord failure = new LogRecord(Level.WARNING, name);
+    failure.setThrown(new IllegalStateException(name, new IllegalStateException(name)));
+    String text = new LogLineFormatter().format(failure);
+    assertTrue(text.lines().noneMatch(line -> line.startsWith("forged")), text);
+    assertTrue(text.contains("\n\tat ") && text.indexOf(0x1b) < 0, text);
+  }
+
+  @Test
   void journalLinesHaveThePriorityOfTheirMessage() {
     LogRecord failure = new LogRecord(Level.WARNING, "disk failed");
     failure.setLoggerName("dev.ashlar.Server");

@@ -139,7 +139,11 @@ public final class MountCommand extends DescribedCommand {
       in.terminal()
           .out()
           .println(
-              READY + remote + " on " + target + " (pid " + ProcessHandle.current().pid() + ")");
+              READY
+                  + Terminal.harmless(remote + " on " + target)
+                  + " (pid "
+                  + ProcessHandle.current().pid()
+                  + ")");
       in.terminal().out().flush();
       mount.awaitUnmount();
       LOG.info("{} was unmounted", target);

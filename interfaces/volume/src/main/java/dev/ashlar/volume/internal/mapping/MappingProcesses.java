@@ -217,7 +217,7 @@ public final class MappingProcesses {
       }
       return ExitCode.GOOD;
     } catch (IOException | InterruptedException e) {
-      terminal.err().println(Program.explain(e));
+      terminal.err().println(Terminal.harmless(Program.explain(e)));
       return ExitCode.FAILED;
     }
   }
