@@ -4,6 +4,7 @@ import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.util.List;
 import org.apache.commons.cli.Options;
 
@@ -40,6 +41,7 @@ final class ToolCommand extends DescribedCommand {
 
   @Override
   public int run(Invocation in) throws FailedException {
-    throw new FailedException("This tool is not in launcher.jar: run 'ashlar " + name() + "'");
+    throw new FailedException(
+        "This tool is not in launcher.jar: run " + ShellWords.command("ashlar %s", name()));
   }
 }

@@ -20,6 +20,7 @@ import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.job.Job;
 import dev.ashlar.protocol.internal.job.JobReporter;
 import dev.ashlar.protocol.internal.job.JobRunner;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
@@ -238,9 +239,9 @@ final class SiteJobRun implements SiteReplication.Listener {
             notice(
                 "Job "
                     + name
-                    + " has ended. 'ashlar replication rm "
-                    + name
-                    + "' removes its service from this host");
+                    + " has ended. "
+                    + ShellWords.command("ashlar replication rm %s", name)
+                    + " removes its service from this host");
             return;
           }
         }

@@ -10,6 +10,7 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.transfer.Copy;
 import dev.ashlar.cli.transfer.Tasks;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
@@ -52,8 +53,10 @@ public final class CpCommand extends FileCommand {
           && (!operand.startsWith("/")
               || Files.exists(LocalPaths.of(operand.replaceFirst("(?s)^(/+[^/]*).*", "$1"))))) {
         throw new UsageException(
-            "cp clones within the cluster, but '%s' has no colon. If it is local, use 'ashlar %s'; otherwise give it a colon too"
-                .formatted(operand, i == operands.size() - 1 ? "get" : "put"));
+            "cp clones within the cluster, but '%s' has no colon. If it is local, use %s; otherwise give it a colon too"
+                .formatted(
+                    operand,
+                    ShellWords.command("ashlar %s", i == operands.size() - 1 ? "get" : "put")));
       }
     }
   }

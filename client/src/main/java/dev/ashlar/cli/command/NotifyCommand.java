@@ -15,6 +15,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.DeliveryFailure;
 import dev.ashlar.protocol.internal.NotifyTarget;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertReply.TargetStatus;
 import dev.ashlar.protocol.message.AlertRequest;
@@ -102,13 +103,13 @@ final class NotifyCommand extends CompoundCommand {
         in.terminal()
             .out()
             .printf(
-                "%s %s%s. Try it with 'ashlar notify test %s'.%n",
+                "%s %s%s. Try it with %s.%n",
                 exists ? "Changed" : "Added",
                 Terminal.harmless(target.describe()),
                 target.kind() == NotifyTarget.Kind.WEBHOOK
                     ? " with the format " + target.settings().format().label()
                     : "",
-                target.id());
+                ShellWords.command("ashlar notify test %s", target.id()));
       }
     }
   }

@@ -18,6 +18,7 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.files.internal.PolicyCheck;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -138,17 +139,17 @@ public final class PolicyCommand extends ActionCommand {
       }
       out.println(outcome + ".");
       out.println(
-          "Existing files keep their policies. 'ashlar policy set -r PATH "
-              + policy
-              + "' re-encodes them.");
+          "Existing files keep their policies. "
+              + ShellWords.command("ashlar policy set -r PATH %s", policy)
+              + " re-encodes them.");
       String ofRoot = connection.files().resolve("/", true).attr().policy();
       if (!ofRoot.isEmpty() && !ofRoot.equals(policy)) {
         out.println(
             "New files still get "
                 + ofRoot
-                + ", which is set on /. 'ashlar policy set / "
-                + policy
-                + "' changes that.");
+                + ", which is set on /. "
+                + ShellWords.command("ashlar policy set / %s", policy)
+                + " changes that.");
       }
     }
   }

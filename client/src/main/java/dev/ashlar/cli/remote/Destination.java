@@ -5,6 +5,7 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
@@ -79,7 +80,11 @@ public record Destination(
         throw e;
       }
       throw new FailedException(
-          "There is no directory " + path + ": create it with 'ashlar mkdir -p " + path + "'", e);
+          "There is no directory "
+              + path
+              + ": create it with "
+              + ShellWords.command("ashlar mkdir -p %s", path),
+          e);
     }
     throw new FailedException(path + " is not a directory");
   }

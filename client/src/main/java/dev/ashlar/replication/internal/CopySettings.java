@@ -6,6 +6,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.ObjectLock;
@@ -219,9 +220,9 @@ public final class CopySettings {
                     .setReplicated(directory.inode(), quota.maxBytes(), quota.maxFiles()),
             ErrorCode.PERMISSION)) {
           lacks.add(
-              "the quotas of the source. To set them, run 'ashlar promote "
-                  + copy.path()
-                  + "' there as an admin");
+              "the quotas of the source. To set them, run "
+                  + ShellWords.command("ashlar promote %s", copy.path())
+                  + " there as an admin");
           return lacks;
         }
         notices.accept(

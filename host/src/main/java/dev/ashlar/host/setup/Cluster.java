@@ -23,6 +23,7 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.concurrent.Retry;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
@@ -44,6 +45,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** An administrator's connection to the cluster of this host, whatever the environment names. */
 final class Cluster implements AutoCloseable {
@@ -196,8 +198,12 @@ final class Cluster implements AutoCloseable {
     int exitCode = masters.run(command, new Invocation(Program.parse(command, line), terminal));
     if (exitCode != 0) {
       throw new FailedException(
-          "'ashlar %s %s' exited with %d: see its output above"
-              .formatted(command.name(), String.join(" ", arguments), exitCode));
+          "%s exited with %d: see its output above"
+              .formatted(
+                  ShellWords.command(
+                      "ashlar %s" + " %s".repeat(arguments.length),
+                      Stream.concat(Stream.of(command.name()), Stream.of(arguments)).toArray()),
+                  exitCode));
     }
   }
 
@@ -276,7 +282,11 @@ final class Cluster implements AutoCloseable {
         () -> condition.run() || unit.restarts() > tolerated || unit.hasFailed(),
         work,
         new ProgressNotice(terminal))) {
-      throw new FailedException(failure + " see 'journalctl -u " + name + "' and 'ashlar doctor'");
+      throw new FailedException(
+          failure
+              + " see "
+              + ShellWords.command("journalctl -u %s", name)
+              + " and 'ashlar doctor'");
     }
     if (unit.restarts() > tolerated || unit.hasFailed()) {
       throw new FailedException(name + " keeps failing; " + unit.lastError());

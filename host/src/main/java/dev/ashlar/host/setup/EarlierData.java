@@ -6,6 +6,7 @@ import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.master.server.PeerFile;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Inventory;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -120,7 +121,7 @@ final class EarlierData {
 
   String howToErase(Path source) throws IOException {
     return host.machine.isBlockDevice(source)
-        ? "erase it with 'wipefs --all " + source + "'"
+        ? "erase it with " + ShellWords.command("wipefs --all %s", source)
         : "empty that directory";
   }
 

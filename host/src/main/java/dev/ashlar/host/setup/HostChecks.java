@@ -19,6 +19,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.DiskCondition;
 import dev.ashlar.protocol.internal.process.PortCheck;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.Inventory;
@@ -172,18 +173,21 @@ final class HostChecks {
     }
     return master != null && master.peers().getFirst().name().equals(master.name())
         ? "'ashlar init'"
-        : "'%s' on another server".formatted(joinAgain());
+        : joinAgain("") + " on another server";
   }
 
-  private String joinAgain() {
-    return "ashlar invite %1$s | ssh %1$s ashlar join -"
-        .formatted(server == null ? "NAME" : server.name());
+  private String joinAgain(String options) {
+    return ShellWords.command(
+        "ashlar invite %1$s | ssh %1$s ashlar join -" + options,
+        server == null ? "NAME" : server.name());
   }
 
   private String replaceMaster() {
     return Host.isMarked(host.etc)
-        ? "run 'systemctl stop %s' here, and '%s --master-disk DISK' on another server. If no majority of the masters is left, run 'ashlar recover'"
-            .formatted(Host.MASTER_UNIT, joinAgain())
+        ? "run %s here, and %s on another server. If no majority of the masters is left, run 'ashlar recover'"
+            .formatted(
+                ShellWords.command("systemctl stop %s", Host.MASTER_UNIT),
+                joinAgain(" --master-disk DISK"))
         : "start a master with a new name, an empty directory and --join, and run 'ashlar masters replace'";
   }
 
@@ -199,7 +203,7 @@ final class HostChecks {
             && !host.isAllowed("-r", directory.resolve(PemFiles.KEY))) {
           problem(
               "The services cannot read " + directory,
-              "Run 'chown -R " + Host.USER + ": " + directory + "'");
+              "Run " + ShellWords.command("chown -R %s: %s", Host.USER, directory));
         }
       }
     }
@@ -221,7 +225,9 @@ final class HostChecks {
       credentials.checkValidity();
       PeerIdentity identity = credentials.identity();
       String renew =
-          isOurs ? "Run " + repeatSetup() : "Run 'ashlar security renew CA-DIR " + directory + "'";
+          isOurs
+              ? "Run " + repeatSetup()
+              : "Run " + ShellWords.command("ashlar security renew CA-DIR %s", directory);
       if (identity.expires().isBefore(Instant.now().plus(RENEWAL_NOTICE))) {
         problem(directory + " expires at " + identity.expires(), renew);
       } else if (identity.issued().isAfter(Instant.now().plus(CLOCK_LEAD))) {
@@ -235,9 +241,9 @@ final class HostChecks {
       problem(
           Program.explain(e),
           isOurs
-              ? "Check the clock. If it is right, run 'rm -r "
-                  + directory
-                  + "', and then "
+              ? "Check the clock. If it is right, run "
+                  + ShellWords.command("rm -r %s", directory)
+                  + ", and then "
                   + repeatSetup()
               : "Check the clock. If it is right, make new credentials with 'ashlar security issue'");
     }
@@ -279,17 +285,17 @@ final class HostChecks {
       } else if (!host.succeeds("systemctl", "is-enabled", unit) || pid.equals("0")) {
         problem(
             unit + (pid.equals("0") ? " is not running" : " does not start at boot"),
-            "Run 'systemctl enable --now "
-                + unit
-                + "'; if it fails, see 'journalctl -p warning -u "
-                + unit
-                + "'");
+            "Run "
+                + ShellWords.command("systemctl enable --now %s", unit)
+                + "; if it fails, see "
+                + ShellWords.command("journalctl -p warning -u %s", unit));
       } else if (Files.readString(Path.of("/proc", pid, "cmdline")).matches("(?s).*\\.jar\0.*")
           && !Files.readString(Path.of("/proc", pid, "cmdline"))
               .contains(System.getProperty("java.class.path"))) {
         problem(
             unit + " runs another version than the installed one",
-            "Run 'ashlar server ok-to-stop', and then 'systemctl restart " + unit + "'");
+            "Run 'ashlar server ok-to-stop', and then "
+                + ShellWords.command("systemctl restart %s", unit));
       }
     }
   }
@@ -303,8 +309,12 @@ final class HostChecks {
   }
 
   private String replaceOrRemove(DiskDir disk) {
-    return "If that is dead, run 'ashlar disk replace %s NEW'. If you have already run 'ashlar disk remove', delete its lines in %s and %s, and run 'systemctl reload %s'"
-        .formatted(disk.path(), host.serverConfig, host.fstab, Host.SERVER_UNIT);
+    return "If that is dead, run %s. If you have already run 'ashlar disk remove', delete its lines in %s and %s, and run %s"
+        .formatted(
+            ShellWords.command("ashlar disk replace %s NEW", disk.path()),
+            host.serverConfig,
+            host.fstab,
+            ShellWords.command("systemctl reload %s", Host.SERVER_UNIT));
   }
 
   private void checkDirectories() throws UsageException, IOException {
@@ -338,17 +348,16 @@ final class HostChecks {
       } else {
         problem(
             disk.path() + " holds no disk: its device is missing, locked or dead",
-            "Run 'systemctl start "
-                + disk.path()
-                + "', or 'ashlar disk replace "
-                + disk.path()
-                + " NEW'. If it has moved to another host, delete its lines in "
+            "Run "
+                + ShellWords.command("systemctl start %s", disk.path())
+                + ", or "
+                + ShellWords.command("ashlar disk replace %s NEW", disk.path())
+                + ". If it has moved to another host, delete its lines in "
                 + host.serverConfig
                 + " and "
                 + host.fstab
-                + ", and run 'systemctl reload "
-                + Host.SERVER_UNIT
-                + "'");
+                + ", and run "
+                + ShellWords.command("systemctl reload %s", Host.SERVER_UNIT));
       }
       for (String line : Host.lines(host.fstab)) {
         if (Storage.hasField(line, 1, disk.path().toString())
@@ -393,7 +402,8 @@ final class HostChecks {
     if (!host.isAllowed("-w", directory)) {
       problem(
           "The services cannot write to " + directory,
-          "Mount its disk for writing, and run 'chown -R " + Host.USER + ": " + directory + "'");
+          "Mount its disk for writing, and run "
+              + ShellWords.command("chown -R %s: %s", Host.USER, directory));
       return;
     }
     advice.checkFileSystem(directory, unit);

@@ -12,6 +12,7 @@ import dev.ashlar.master.backup.KeptDirectory;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.PeerFile;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
@@ -239,8 +240,8 @@ final class HostRecovery {
     if (!others.isEmpty() && cluster.status().masters().size() == 1) {
       cluster.print(
           "Its metadata is on one master until the other hosts rejoin. Run this here, and add the --disk options for a host that was reinstalled:");
-      others.forEach(
-          name -> cluster.print("  ashlar invite %1$s | ssh %1$s ashlar join -".formatted(name)));
+      others.forEach(name ->
+          cluster.print(ShellWords.line("  ashlar invite %1$s | ssh %1$s ashlar join -", name)));
     }
   }
 }

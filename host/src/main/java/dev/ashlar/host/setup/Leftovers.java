@@ -5,6 +5,7 @@ import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.PeerFile;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -123,7 +124,7 @@ record Leftovers(Host host, EarlierData earlier, List<DiskDir> configured) {
     for (Path source : earlier.used()) {
       steps.add(
           host.machine.isBlockDevice(source)
-              ? "run 'wipefs --all " + source + "'"
+              ? "run " + ShellWords.command("wipefs --all %s", source)
               : "empty " + source);
     }
     return String.join(", and ", steps);

@@ -16,6 +16,7 @@ import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.PeerFile;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -281,8 +282,9 @@ final class ServerSetup {
             && (!founder || (old.join() && !Files.isDirectory(old.dir().resolve("raft"))));
     if (!lost && !Storage.holds(host, source, old.dir())) {
       throw new FailedException(
-          "This host's master is in %s. To replace it, run 'systemctl stop %s', and join with an invitation from another host. If no majority of the masters is left, run 'ashlar recover'"
-              .formatted(old.dir(), Host.MASTER_UNIT));
+          ("This host's master is in %s. To replace it, run %s, and join with an invitation from another host. "
+                  + "If no majority of the masters is left, run 'ashlar recover'")
+              .formatted(old.dir(), ShellWords.command("systemctl stop %s", Host.MASTER_UNIT)));
     }
     return lost;
   }
@@ -336,8 +338,9 @@ final class ServerSetup {
           .forEach(other -> masters.add(Quorum.hostOf(other) + ":" + Host.MASTER_PORT));
       if (!masters.isEmpty() && ask(masters, LEADER_SEARCH, Cluster::hasLeader)) {
         throw new FailedException(
-            "The cluster still runs, so it needs no recovery: join it with 'ashlar invite %1$s | ssh %1$s ashlar join -' and the same options"
-                .formatted(name));
+            "The cluster still runs, so it needs no recovery: join it with %s and the same options"
+                .formatted(
+                    ShellWords.command("ashlar invite %s | ssh %s ashlar join -", name, name)));
       }
       if (earlier.master(hasCa()).isEmpty()) {
         recovery.addTo(plan, earlier, address + ":" + Host.SERVER_PORT, masterDirectory);

@@ -12,6 +12,7 @@ import dev.ashlar.linux.Libc;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -349,10 +350,11 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
                     .formatted(device, key()));
       }
       throw new FailedException(
-          "%s is not blank: it holds %s. If none of its data is needed, erase it with 'wipefs --all %1$s'"
+          "%s is not blank: it holds %s. If none of its data is needed, erase it with %s"
               .formatted(
                   device,
-                  found.stream().map(Signature::type).collect(Collectors.joining(" and "))));
+                  found.stream().map(Signature::type).collect(Collectors.joining(" and ")),
+                  ShellWords.command("wipefs --all %s", device)));
     }
     if (encrypted
         && !(Files.exists(host.path(GENERATOR))
@@ -375,8 +377,14 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
         && !host.succeeds(
             "cryptsetup", "open", "--test-passphrase", "--key-file=" + key(), device.toString())) {
       throw new FailedException(
-          "%s does not unlock %s: restore the key from its backup, or add it to the disk of another host with 'cryptsetup luksAddKey --key-file OLD-KEY %2$s %1$s'. If its data is not needed, erase it with 'wipefs --all %2$s'"
-              .formatted(key(), device));
+          ("%s does not unlock %s: restore the key from its backup, or add it to the disk of another host with %s. "
+                  + "If its data is not needed, erase it with %s")
+              .formatted(
+                  key(),
+                  device,
+                  ShellWords.command(
+                      "cryptsetup luksAddKey --key-file OLD-KEY %s %s", device, key()),
+                  ShellWords.command("wipefs --all %s", device)));
     }
     if (configured.stream().anyMatch(disk -> disk.path().equals(point))) {
       return point; // in service, so nothing may be formatted again

@@ -5,6 +5,7 @@ import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.chunkserver.store.io.Mount;
 import dev.ashlar.cli.Sizes;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -50,8 +51,12 @@ record StorageAdvice(Host host, BiConsumer<String, String> problems) {
   /** Compares the class of a host's disks with their drives. */
   void checkClasses(List<DiskDir> disks) {
     String change =
-        " If it is in service, first run 'ashlar disk drain --wait' and 'ashlar disk remove' for it, delete its lines in %s and %s, run 'systemctl reload %s', and unmount and erase it"
-            .formatted(host.serverConfig, host.fstab, Host.SERVER_UNIT);
+        (" If it is in service, first run 'ashlar disk drain --wait' and 'ashlar disk remove' for it, "
+                + "delete its lines in %s and %s, run %s, and unmount and erase it")
+            .formatted(
+                host.serverConfig,
+                host.fstab,
+                ShellWords.command("systemctl reload %s", Host.SERVER_UNIT));
     boolean hasHardDisks =
         disks.stream()
             .anyMatch(disk -> !disk.ssd() && host.machine.medium(disk.path()) == Medium.ROTATING);

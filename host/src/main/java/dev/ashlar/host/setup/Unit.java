@@ -1,5 +1,6 @@
 package dev.ashlar.host.setup;
 
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.io.IOException;
 
 /** What systemd knows about one of this host's services. */
@@ -32,6 +33,6 @@ record Unit(Host host, String name) {
         .filter(line -> line.matches("(ashlar|\\S+ ERROR ).*"))
         .reduce((_, later) -> later)
         .map(line -> "its last error was: " + line)
-        .orElse("see 'journalctl -u " + name + "'");
+        .orElse("see " + ShellWords.command("journalctl -u %s", name));
   }
 }

@@ -3,6 +3,7 @@ package dev.ashlar.csi;
 import dev.ashlar.linux.ProcFs;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.nio.file.Path;
@@ -61,9 +62,9 @@ record Ext4(BlockStorage blocks, Id id, String device) {
               + id
               + " that began at "
               + taken
-              + " did not finish. If nothing has written to it since, stop its pod and run 'ashlar volume snapshot restore "
-              + snapshot().volumeName()
-              + "'. Otherwise: "
+              + " did not finish. If nothing has written to it since, stop its pod and run "
+              + ShellWords.command("ashlar volume snapshot restore %s", snapshot().volumeName())
+              + ". Otherwise: "
               + damage);
     }
   }
@@ -74,9 +75,9 @@ record Ext4(BlockStorage blocks, Id id, String device) {
       throw new IOException(
           "e2fsck cannot repair "
               + id
-              + " by itself. Take a snapshot, and run 'e2fsck "
-              + device
-              + "' on this node: "
+              + " by itself. Take a snapshot, and run "
+              + ShellWords.command("e2fsck %s", device)
+              + " on this node: "
               + check.output()
               + " "
               + check.errors());

@@ -4,6 +4,7 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.util.concurrent.TimeoutException;
@@ -30,9 +31,8 @@ final class Refusals {
         id
             + " is attached to the node "
             + node
-            + ". If that node no longer exists, run 'ashlar volume detach --force "
-            + id.name()
-            + "'");
+            + ". If that node no longer exists, run "
+            + ShellWords.command("ashlar volume detach --force %s", id.name()));
   }
 
   static String required(String field, String value) {

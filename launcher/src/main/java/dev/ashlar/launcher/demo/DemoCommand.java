@@ -8,6 +8,7 @@ import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.process.ExitHook;
 import dev.ashlar.cli.internal.process.ProgramInfo;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -57,11 +58,10 @@ public final class DemoCommand extends DescribedCommand {
           .println(
               "It is all left in "
                   + dir
-                  + "; '"
-                  + ProgramInfo.COMMAND
-                  + " down --dir "
-                  + cluster.directory().root()
-                  + "' stops it.");
+                  + "; "
+                  + ShellWords.command(
+                      "%s down --dir %s", ProgramInfo.COMMAND, cluster.directory().root())
+                  + " stops it.");
     }
     return good ? ExitCode.GOOD : ExitCode.FAILED;
   }

@@ -13,6 +13,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.host.server.BusyWorkload;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.volume.internal.used.UsedData;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -89,11 +90,9 @@ public final class LocalCluster {
               + directory.root()
               + " is already running "
               + (oneProcess ? "in one process" : "in separate processes")
-              + ": stop it with '"
-              + ProgramInfo.COMMAND
-              + " down"
-              + dirFlag()
-              + "' first");
+              + ": stop it with "
+              + command("down")
+              + " first");
     }
     if (!running.isEmpty()) {
       ClusterSettings current = ClusterSettings.load(directory.settings());
@@ -114,15 +113,11 @@ public final class LocalCluster {
         terminal
             .out()
             .println(
-                "The new settings take effect after '"
-                    + ProgramInfo.COMMAND
-                    + " down"
-                    + dirFlag()
-                    + "' and '"
-                    + ProgramInfo.COMMAND
-                    + " up"
-                    + dirFlag()
-                    + "'.");
+                "The new settings take effect after "
+                    + command("down")
+                    + " and "
+                    + command("up")
+                    + ".");
       }
       printUsage();
       return new Started(true, Map.of(), null);
@@ -149,14 +144,9 @@ public final class LocalCluster {
           .err()
           .println(
               "The other servers are still running. Fix the problem, then run "
-                  + (settings.processes()
-                      ? ""
-                      : "'" + ProgramInfo.COMMAND + " down" + dirFlag() + "' and ")
-                  + "'"
-                  + ProgramInfo.COMMAND
-                  + " up"
-                  + dirFlag()
-                  + "' again.");
+                  + (settings.processes() ? "" : command("down") + " and ")
+                  + command("up")
+                  + " again.");
       printUsage();
       return started;
     }
@@ -181,11 +171,9 @@ public final class LocalCluster {
       throw new FailedException(
           "The cluster is running without "
               + feature
-              + ": stop it with '"
-              + ProgramInfo.COMMAND
-              + " down"
-              + dirFlag()
-              + "' before using "
+              + ": stop it with "
+              + command("down")
+              + " before using "
               + flag);
     }
   }
@@ -429,19 +417,24 @@ public final class LocalCluster {
         + (settings.secure() ? ", mutual TLS" : "");
   }
 
-  private String dirFlag() {
-    return directory.equals(ClusterDirectory.of(ClusterDirectory.DEFAULT))
-        ? ""
-        : " --dir " + directory.root();
+  private String command(String verb) {
+    return ShellWords.command(format(verb), ProgramInfo.COMMAND, directory.root());
+  }
+
+  /** A command for this cluster, with places for the program and the directory. */
+  private String format(String verb) {
+    return "%s "
+        + verb
+        + (directory.equals(ClusterDirectory.of(ClusterDirectory.DEFAULT)) ? "" : " --dir %s");
   }
 
   private void printUsage() throws IOException {
-    String admin = directory.credentials(LocalCredentials.ADMIN).toString();
+    String admin = ShellWords.quote(directory.credentials(LocalCredentials.ADMIN).toString());
     terminal
         .out()
         .println(
             "  Use it:   "
-                + ProgramInfo.COMMAND
+                + ShellWords.quote(ProgramInfo.COMMAND)
                 + " ls --cluster "
                 + settings.address()
                 + (settings.secure() ? " --credentials " + admin : ""));
@@ -451,11 +444,18 @@ public final class LocalCluster {
             "  or set:   export ASHLAR_CLUSTER="
                 + settings.address()
                 + (settings.secure() ? " ASHLAR_CREDENTIALS=" + admin : ""));
-    String login = settings.secure() ? " (log in with '" + ProgramInfo.COMMAND + " console')" : "";
+    String login =
+        settings.secure()
+            ? " (log in with " + ShellWords.command("%s console", ProgramInfo.COMMAND) + ")"
+            : "";
     new LocalHttp(settings)
         .console(credentials().admin())
         .ifPresent(url -> terminal.out().println("  Console:  " + url + login));
-    terminal.out().println("  Stop it:  " + ProgramInfo.COMMAND + " down" + dirFlag());
+    terminal
+        .out()
+        .println(
+            "  Stop it:  "
+                + ShellWords.line(format("down"), ProgramInfo.COMMAND, directory.root()));
     terminal.out().flush();
   }
 
@@ -498,11 +498,10 @@ public final class LocalCluster {
                               + name
                               + " exited with code "
                               + p.exitValue()
-                              + "; '"
-                              + ProgramInfo.COMMAND
-                              + " up"
-                              + dirFlag()
-                              + " --detach' restarts it."));
+                              + "; "
+                              + ShellWords.command(
+                                  format("up") + " --detach", ProgramInfo.COMMAND, directory.root())
+                              + " restarts it."));
     });
     boolean good = true;
     for (Process p : processes.values()) {

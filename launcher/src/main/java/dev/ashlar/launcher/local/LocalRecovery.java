@@ -19,6 +19,7 @@ import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.concurrent.Retry;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -60,8 +61,9 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
           > masters.size()) {
         throw new AshlarException(
             ErrorCode.NOT_EMPTY,
-            "A majority of the directories in %s is not empty: start the cluster with 'ashlar up'. If they are damaged, run 'ashlar recover --dir %s'"
-                .formatted(directory.masters(), dir));
+            "A majority of the directories in %s is not empty: start the cluster with 'ashlar up'. If they are damaged, run %s"
+                .formatted(
+                    directory.masters(), ShellWords.command("ashlar recover --dir %s", dir)));
       }
       replaceMasters(directory, false, terminal, Confirmation.GIVEN);
     }

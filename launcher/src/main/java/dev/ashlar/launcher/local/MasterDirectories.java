@@ -7,6 +7,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Retry;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -49,9 +50,8 @@ final class MasterDirectories {
               + Plural.of(settings.masters(), "master")
               + " lost the data in "
               + directory.root().resolve("masters")
-              + ": bring the directories back, or run 'ashlar recover --dir "
-              + directory.root()
-              + "'");
+              + ": bring the directories back, or run "
+              + ShellWords.command("ashlar recover --dir %s", directory.root()));
     }
     return wiped;
   }

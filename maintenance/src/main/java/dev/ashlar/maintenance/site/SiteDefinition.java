@@ -3,6 +3,7 @@ package dev.ashlar.maintenance.site;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Retention;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeReply;
@@ -63,7 +64,10 @@ record SiteDefinition(SiteAccess home, SiteAccess peer, String name) {
                   job.peer(),
                   job.isInUse()
                       ? "add --force to replace it"
-                      : "first run 'ashlar replication promote " + name + "' at " + site.address));
+                      : "first run "
+                          + ShellWords.command("ashlar replication promote %s", name)
+                          + " at "
+                          + site.address));
     }
     return job;
   }

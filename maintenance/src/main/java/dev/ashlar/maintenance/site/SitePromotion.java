@@ -3,6 +3,7 @@ package dev.ashlar.maintenance.site;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
@@ -64,10 +65,8 @@ public final class SitePromotion {
         Promotion.promoteMember(site.side(state.name()), null, notices);
       } else if (job.covers(state)) {
         notices.accept(
-            "%s arrived after the last complete round, and stays read-only. To use it, run 'ashlar promote %s'"
-                .formatted(
-                    state.name(),
-                    state.volume().isEmpty() ? state.name() : "--volume " + state.name()));
+            "%s arrived after the last complete round, and stays read-only. To use it, run %s"
+                .formatted(state.name(), state.promoteCommand()));
       }
     }
     if (job.received()) {
@@ -110,9 +109,8 @@ public final class SitePromotion {
             ErrorCode.CONFLICT,
             "Job "
                 + name
-                + " has no complete round. Promote what has arrived one by one: see 'ashlar replication status "
-                + name
-                + "'");
+                + " has no complete round. Promote what has arrived one by one: see "
+                + ShellWords.command("ashlar replication status %s", name));
       }
       SiteJob claimed =
           Calls.orNull(

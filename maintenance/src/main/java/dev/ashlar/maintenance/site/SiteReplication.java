@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.names.CopyHolds;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
@@ -112,8 +113,11 @@ public final class SiteReplication {
     SiteAccess to = other(from);
     if (to.require(name).role() == Role.DEMOTED && !force) {
       throw new Promotion.JobStopped(
-          "The site at %s has taken over, so %s is read-only and gets no rounds. To fail back, run 'ashlar replication back %s'"
-              .formatted(from.address, to.address, name));
+          "The site at %s has taken over, so %s is read-only and gets no rounds. To fail back, run %s"
+              .formatted(
+                  from.address,
+                  to.address,
+                  ShellWords.command("ashlar replication back %s", name)));
     }
     return from;
   }
@@ -127,9 +131,9 @@ public final class SiteReplication {
           ErrorCode.CONFLICT,
           "The promotion of "
               + from.address
-              + " is unfinished: run 'ashlar replication promote "
-              + name
-              + "' there");
+              + " is unfinished: run "
+              + ShellWords.command("ashlar replication promote %s", name)
+              + " there");
     }
     if (!copy.received()) {
       copy = to.store(copy.withReceived(true));
@@ -157,10 +161,11 @@ public final class SiteReplication {
     if (!here.isInUse() && !there.isInUse()) {
       throw new AshlarException(
           ErrorCode.CONFLICT,
-          "A handover is unfinished, so both sites are read-only: run 'ashlar replication %1$s %2$s' again. To call it off, run 'ashlar replication promote %2$s' at %3$s"
+          "A handover is unfinished, so both sites are read-only: run %s again. To call it off, run %s at %s"
               .formatted(
-                  here.isHandingOver() ? "switch" : "back",
-                  name,
+                  ShellWords.command(
+                      "ashlar replication %s %s", here.isHandingOver() ? "switch" : "back", name),
+                  ShellWords.command("ashlar replication promote %s", name),
                   (here.isHandingOver() ? home : peer).address));
     }
     SiteAccess winner =
@@ -237,9 +242,9 @@ public final class SiteReplication {
               ErrorCode.CONFLICT,
               "The site at "
                   + to.address
-                  + " has been in use too. To replace its changes, run 'ashlar replication sync "
-                  + name
-                  + " --force' first");
+                  + " has been in use too. To replace its changes, run "
+                  + ShellWords.command("ashlar replication sync %s --force", name)
+                  + " first");
         }
         // This round does the bulk while the applications still run.
         source = round(from, force, false);

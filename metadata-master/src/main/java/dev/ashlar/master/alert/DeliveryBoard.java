@@ -11,6 +11,7 @@ import dev.ashlar.protocol.internal.NotifyTarget;
 import dev.ashlar.protocol.internal.health.Bulletin;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.text.SafeText;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertReply.Delivery;
 import dev.ashlar.protocol.message.AlertReply.Notifier;
@@ -236,8 +237,10 @@ public final class DeliveryBoard {
                         + target.describe()
                         + ": "
                         + of(target.id()).error,
-                    "Remove the cause and run 'ashlar notify test %s', or run 'ashlar notify rm %1$s'"
-                        .formatted(target.id()))
+                    "Remove the cause and run %s, or run %s"
+                        .formatted(
+                            ShellWords.command("ashlar notify test %s", target.id()),
+                            ShellWords.command("ashlar notify rm %s", target.id())))
                 .about(target.describe()))
         .toList();
   }

@@ -9,6 +9,7 @@ import dev.ashlar.master.state.Lifecycle.DiskMode;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.internal.DiskCondition;
 import dev.ashlar.protocol.internal.health.HealthCode;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -73,8 +74,9 @@ public record DiskChecks(
                   HealthCode.DISK_EVACUATED,
                   disk,
                   "was slow, faulty or read-only for too long. " + treatment(disk),
-                  "%s. If you have removed the cause, run 'ashlar disk resume %s'"
-                      .formatted(replace, DiskName.id(disk)))
+                  "%s. If you have removed the cause, run %s"
+                      .formatted(
+                          replace, ShellWords.command("ashlar disk resume %s", DiskName.id(disk))))
               : Optional.empty();
     };
   }

@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.DiskErrorRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.internal.health.HealthCode;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -64,8 +65,8 @@ public record ErrorChecks(Tables tables, Topology topology, ClusterView view, lo
                     disks.size() < topology.disksOf(server).size() ? "data disks in use" : "disks",
                     server),
             ("Before you replace a drive, check the memory, the controller, the cables and the power supply of %s, "
-                    + "and its kernel's log. After the repair, run 'ashlar disk clear %s'")
-                .formatted(server, server))
+                    + "and its kernel's log. After the repair, run %s")
+                .formatted(server, ShellWords.command("ashlar disk clear %s", server)))
         .about(server);
   }
 
@@ -82,8 +83,10 @@ public record ErrorChecks(Tables tables, Topology topology, ClusterView view, lo
     return Problem.of(
             HealthCode.DISK_ERRORS_RECUR,
             message,
-            "%s. If you have removed another cause, such as a cable, run 'ashlar disk clear %s'"
-                .formatted(DriveRemedy.replace(tables, disk), DiskName.id(disk)))
+            "%s. If you have removed another cause, such as a cable, run %s"
+                .formatted(
+                    DriveRemedy.replace(tables, disk),
+                    ShellWords.command("ashlar disk clear %s", DiskName.id(disk))))
         .about(DiskName.id(disk))
         .counting(row.read().errors() + row.write().errors() + row.checksum().errors());
   }

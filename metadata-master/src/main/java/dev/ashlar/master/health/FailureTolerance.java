@@ -11,6 +11,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.health.HealthCode;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.HealthReport.Tolerance;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -177,9 +178,12 @@ public final class FailureTolerance {
     return warn(
         code,
         "The loss of %s %s would make data unreadable".formatted(kind, names),
-        ("Replace failed disks, and let rebuilding and rebalancing finish. If this remains, add %ss or use a policy with "
-                + "more parity. 'ashlar risk --lose %s=%s' lists the files, and 'ashlar acknowledge %s' accepts the risk")
-            .formatted(kind, kind, units.first(), code));
+        ("Replace failed disks, and let rebuilding and rebalancing finish. If this remains, "
+                + "add %ss or use a policy with more parity. %s lists the files, and %s accepts the risk")
+            .formatted(
+                kind,
+                ShellWords.command("ashlar risk --lose %s=%s", kind, units.first()),
+                ShellWords.command("ashlar acknowledge %s", code)));
   }
 
   /** The remedy for a lasting risk applies only while all blocks are present. */

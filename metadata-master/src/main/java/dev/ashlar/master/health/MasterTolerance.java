@@ -2,6 +2,7 @@ package dev.ashlar.master.health;
 
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.health.HealthCode;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ClusterStatus.Master;
 import dev.ashlar.protocol.message.HealthReport.Tolerance;
@@ -104,10 +105,12 @@ public record MasterTolerance(ClusterStatus status, Map<String, String> machines
     return warn(
         "Too many masters share the domain %s, so the cluster stops if that domain fails"
             .formatted(domain(crowded)),
-        ("Start a master with --join in a domain without one, and run 'ashlar masters replace %s NEW RAFT-ADDRESS CLIENT-ADDRESS'. "
-                + "A host from 'join' runs one already, which its /etc/ashlar/master.conf describes. "
-                + "Then repeat 'ashlar invite NAME | ssh NAME ashlar join -' for the host of %1$s")
-            .formatted(crowded.name()));
+        ("Start a master with --join in a domain without one, and run %s. A host from 'join' runs one already, "
+                + "which its /etc/ashlar/master.conf describes. Then repeat 'ashlar invite NAME | ssh NAME ashlar join -' for the host of %s")
+            .formatted(
+                ShellWords.command(
+                    "ashlar masters replace %s NEW RAFT-ADDRESS CLIENT-ADDRESS", crowded.name()),
+                crowded.name()));
   }
 
   private long mastersInDomainOf(Master master) {

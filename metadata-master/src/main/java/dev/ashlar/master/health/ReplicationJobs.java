@@ -5,6 +5,7 @@ import dev.ashlar.master.state.tree.ReplicaStates;
 import dev.ashlar.master.state.tree.SiteJobTable;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.text.SafeText;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
@@ -66,7 +67,7 @@ public final class ReplicationJobs {
   }
 
   private static Problem overdue(SiteJob job) {
-    String status = "'ashlar replication status " + job.name() + "'";
+    String status = ShellWords.command("ashlar replication status %s", job.name());
     return Problem.of(
             HealthCode.COPY_OVERDUE,
             "The copy of job %s %s is overdue: it has the state of %s"
@@ -77,14 +78,13 @@ public final class ReplicationJobs {
             job.isInUse()
                 ? "See "
                     + status
-                    + " and 'ashlar jobs'. After a promotion, run 'ashlar replication back "
-                    + job.name()
-                    + "' at the first site when that has returned"
+                    + " and 'ashlar jobs'. After a promotion, run "
+                    + ShellWords.command("ashlar replication back %s", job.name())
+                    + " at the first site when that has returned"
                 : "See "
                     + status
-                    + " at the other site. If this site is to take over, run 'ashlar replication promote "
-                    + job.name()
-                    + "'")
+                    + " at the other site. If this site is to take over, run "
+                    + ShellWords.command("ashlar replication promote %s", job.name()))
         .about(job.name());
   }
 
@@ -101,13 +101,15 @@ public final class ReplicationJobs {
             HealthCode.SOURCE_DEMOTED,
             "The directories and volumes of job %s are read-only, because the site at %s has taken over"
                 .formatted(job.name(), SafeText.of(job.peer())),
-            "Use that site, or fail back with 'ashlar replication back %1$s'. 'ashlar replication status %1$s' lists the writes that it lacks, which a failback keeps in snapshots"
-                .formatted(job.name()))
+            "Use that site, or fail back with %s. %s lists the writes that it lacks, which a failback keeps in snapshots"
+                .formatted(
+                    ShellWords.command("ashlar replication back %s", job.name()),
+                    ShellWords.command("ashlar replication status %s", job.name())))
         .about(job.name());
   }
 
   private static Problem unfinished(SiteJob job) {
-    String promote = "'ashlar replication promote " + job.name() + "'";
+    String promote = ShellWords.command("ashlar replication promote %s", job.name());
     return Problem.of(
             HealthCode.FAILOVER_UNFINISHED,
             "The %s of job %s has not finished, so directories and volumes of that job are read-only"
@@ -146,7 +148,7 @@ public final class ReplicationJobs {
                 + SafeText.of(side.peer())
                 + " has taken over",
             "Use the copy, or fail back with 'ashlar replication back'. '"
-                + SafeText.of(side.listingCommand())
+                + side.listingCommand()
                 + "' lists the writes that the copy lacks, which a failback keeps in a snapshot")
         .about(side.path() + " " + side.job());
   }

@@ -11,6 +11,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.text.SafeText;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongPredicate;
@@ -108,7 +109,8 @@ public final class SingleCopies {
           directory.length() > tree.length() && path.startsWith(directory + "/") ? directory : tree;
       policy = Policies.of(row.attr().policy()).m() > 0 ? row.attr().policy() : policy;
     }
-    return warn(message, "Run 'ashlar policy set -r " + quoted(tree) + " " + policy + "'", tree);
+    return warn(
+        message, "Run " + ShellWords.command("ashlar policy set -r %s %s", tree, policy), tree);
   }
 
   private static Problem warn(String message, String remedy, String tree) {
@@ -116,15 +118,9 @@ public final class SingleCopies {
             HealthCode.NO_REDUNDANCY,
             message,
             remedy
-                + ". If one copy is enough, run 'ashlar acknowledge NO_REDUNDANCY "
-                + quoted(tree)
-                + "'")
+                + ". If one copy is enough, run "
+                + ShellWords.command("ashlar acknowledge NO_REDUNDANCY %s", tree))
         .about(tree);
-  }
-
-  /** A name that a shell would interpret is left for the operator to type. */
-  private static String quoted(String path) {
-    return path.matches("[\\w/.@+-]+") ? path : "PATH";
   }
 
   /** Stays at the file that it finds, so that a warning lasts until its cause is gone. */

@@ -5,6 +5,7 @@ import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.internal.health.HealthCode;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -47,15 +48,17 @@ public final class SmartChecks {
           switch (code) {
             case SMART_HOT -> "Check the fans and the airflow of its host";
             case SMART_UNREADABLE ->
-                "Install smartmontools 7 or later on its host, and see 'systemctl status ashlar-smart.timer' and 'smartctl --all %s' there"
-                    .formatted(drive.device());
+                "Install smartmontools 7 or later on its host, and see 'systemctl status ashlar-smart.timer' and %s there"
+                    .formatted(ShellWords.command("smartctl --all %s", drive.device()));
             default -> replacement.get();
           };
       return Problem.of(
               code,
               "The drive %s of disk %s %s".formatted(drive.describe(), diskName, finding),
-              "%s. To accept this until it gets worse, run 'ashlar acknowledge %s %s'"
-                  .formatted(remedy, code, DiskName.id(disk)))
+              "%s. To accept this until it gets worse, run %s"
+                  .formatted(
+                      remedy,
+                      ShellWords.command("ashlar acknowledge %s %s", code, DiskName.id(disk))))
           .about(DiskName.id(disk));
     }
   }

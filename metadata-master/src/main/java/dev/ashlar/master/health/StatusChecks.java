@@ -9,6 +9,7 @@ import dev.ashlar.master.state.Lifecycle;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.health.HealthCode;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ClusterStatus.Disk;
 import dev.ashlar.protocol.message.ClusterStatus.Master;
@@ -132,8 +133,10 @@ public final class StatusChecks {
           server.name(),
           "Server %s (%s) has sent no heartbeat for %s s"
               .formatted(server.name(), server.address(), server.silentMs() / 1000),
-          "Start it and check its network. If it is gone for good, run 'ashlar server remove %s', or for a whole host 'ashlar leave %1$s'"
-              .formatted(server.name()));
+          "Start it and check its network. If it is gone for good, run %s, or for a whole host %s"
+              .formatted(
+                  ShellWords.command("ashlar server remove %s", server.name()),
+                  ShellWords.command("ashlar leave %s", server.name())));
     } else if (server.disks() == 0) {
       warn(
           HealthCode.SERVER_WITHOUT_DISKS,
@@ -173,8 +176,10 @@ public final class StatusChecks {
           HealthCode.DISK_FAILED,
           DiskName.id(disk.id()),
           name(disk) + " failed" + cause(disk),
-          "%s. If you will not replace it, run 'ashlar disk remove %s'"
-              .formatted(replacement.apply(disk.id()), DiskName.id(disk.id())));
+          "%s. If you will not replace it, run %s"
+              .formatted(
+                  replacement.apply(disk.id()),
+                  ShellWords.command("ashlar disk remove %s", DiskName.id(disk.id()))));
     }
   }
 

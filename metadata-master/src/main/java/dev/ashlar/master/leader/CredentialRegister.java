@@ -5,6 +5,7 @@ import dev.ashlar.master.state.AccessCommand;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.text.SafeText;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.message.SecurityReply.SeenCredential;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -80,8 +81,8 @@ public final class CredentialRegister {
     String options =
         (peer.readOnly() ? " --read-only" : "")
             + (peer.uid() == null ? "" : " --uid " + peer.uid())
-            + (peer.volume() == null ? "" : " --volume " + peer.volume())
-            + (peer.path() == null ? "" : " --path " + peer.path());
+            + (peer.volume() == null ? "" : " --volume " + ShellWords.quote(peer.volume()))
+            + (peer.path() == null ? "" : " --path " + ShellWords.quote(peer.path()));
     return SafeText.of(options.strip(), MAX_LIMITS_LENGTH);
   }
 

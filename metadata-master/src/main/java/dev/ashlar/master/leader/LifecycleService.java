@@ -19,6 +19,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.text.ByteSize;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.message.Inventory;
@@ -212,7 +213,9 @@ public final class LifecycleService {
                         + " is in maintenance until "
                         + Instant.ofEpochSecond(untilMs / 1000)
                         + ": its blocks are not rebuilt while it is away",
-                    "Run 'ashlar server resume " + server + "' when the work is done")
+                    "Run "
+                        + ShellWords.command("ashlar server resume %s", server)
+                        + " when the work is done")
                 .about(server));
       }
     }

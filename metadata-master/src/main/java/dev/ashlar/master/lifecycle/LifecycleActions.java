@@ -22,6 +22,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.DiskHold;
 import java.time.Duration;
 import java.time.Instant;
@@ -206,7 +207,8 @@ public final class LifecycleActions {
         "Disk "
             + name(disk)
             + (lifecycle.serverDraining(disk.server())
-                ? " keeps draining until 'ashlar server resume " + disk.server() + "'"
+                ? " keeps draining until "
+                    + ShellWords.command("ashlar server resume %s", disk.server())
                 : " may be used again"));
   }
 
@@ -277,7 +279,11 @@ public final class LifecycleActions {
     if (lifecycle.serverRemoved(name, server(name).startedMs())) {
       throw new AshlarException(
           ErrorCode.INVALID,
-          "Server " + name + " is removed: 'ashlar server resume " + name + "' brings it back");
+          "Server "
+              + name
+              + " is removed: "
+              + ShellWords.command("ashlar server resume %s", name)
+              + " brings it back");
     }
     return lifecycle.server(name).removed() ? ServerModeRow.active(name) : lifecycle.server(name);
   }
@@ -351,7 +357,7 @@ public final class LifecycleActions {
       refuse(
           action,
           "it is still in use and holds " + progress.blocks(serving) + " blocks",
-          "Run 'ashlar " + kind + " drain " + name + " --wait' first");
+          "Run " + ShellWords.command("ashlar %s drain %s --wait", kind, name) + " first");
     }
   }
 

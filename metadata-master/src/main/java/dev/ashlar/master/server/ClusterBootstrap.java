@@ -9,6 +9,7 @@ import dev.ashlar.master.server.MasterIdentity.Founder;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.concurrent.Retry;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -175,13 +176,10 @@ final class ClusterBootstrap {
               + me.name()
               + " is new, but "
               + formedWithoutMe
-              + " belongs to a cluster that was formed without it: start it with --join and run 'ashlar masters add "
-              + me.name()
-              + " "
-              + config.raftAddress()
-              + " "
-              + config.clientAddress()
-              + "'");
+              + " belongs to a cluster that was formed without it: start it with --join and run "
+              + ShellWords.command(
+                  "ashlar masters add %s %s %s",
+                  me.name(), config.raftAddress(), config.clientAddress()));
     }
     List<Founder> founders = founders(me);
     return me.formed(groupOf(founders), founders);
@@ -229,10 +227,10 @@ final class ClusterBootstrap {
             + config.dir()
             + "), but "
             + by
-            + " says that it already belongs to the cluster. Its log and vote are lost, so it must not vote under this name again. Start a master under a new name with an empty directory and --join, and"
-            + " run 'ashlar masters replace "
-            + name
-            + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS'");
+            + " says that it already belongs to the cluster. Its log and vote are lost, so it must not vote under this name again. "
+            + "Start a master under a new name with an empty directory and --join, and run "
+            + ShellWords.command(
+                "ashlar masters replace %s NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS", name));
   }
 
   private static AshlarException used(String name, String by) {

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Retry;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MasterRequest.Administer;
 import dev.ashlar.protocol.message.MonitorRequest.RejoinMaster;
@@ -99,8 +100,12 @@ record MasterAdministration(MasterConfig config, Metadata metadata, PeerClient o
     if (members.size() >= m.masters()) {
       throw new AshlarException(
           ErrorCode.CONFLICT,
-          "None of the masters %s had this address: run 'ashlar masters replace OLD %s %s %s'"
-              .formatted(members, m.name(), m.raftAddress(), m.clientAddress()));
+          "None of the masters %s had this address: run %s"
+              .formatted(
+                  members,
+                  ShellWords.command(
+                      "ashlar masters replace OLD %s %s %s",
+                      m.name(), m.raftAddress(), m.clientAddress())));
     }
     add(m.name(), m.raftAddress(), m.clientAddress());
     return "Master " + m.name() + " is now a member";

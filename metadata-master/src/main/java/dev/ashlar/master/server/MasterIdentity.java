@@ -4,6 +4,7 @@ import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.io.IOException;
 import java.io.StringReader;
 import java.io.StringWriter;
@@ -192,9 +193,10 @@ public record MasterIdentity(
             + file
             + ", which identifies this master, is missing or damaged. Give master "
             + name
-            + " an empty directory and a new name, run 'ashlar masters replace "
-            + name
-            + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS' against a running master, and start it with --join");
+            + " an empty directory and a new name, run "
+            + ShellWords.command(
+                "ashlar masters replace %s NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS", name)
+            + " against a running master, and start it with --join");
   }
 
   /** Returns the checksum of all other properties, sorted by name. */

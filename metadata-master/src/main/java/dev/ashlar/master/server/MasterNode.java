@@ -22,6 +22,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.job.ProgressMeter;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.rpc.RpcSender;
 import java.nio.file.Files;
@@ -152,9 +153,10 @@ record MasterNode(
               + config.name()
               + " is missing from "
               + (kept ? log : acknowledgementFile)
-              + ", so it cannot safely vote. Give it an empty directory and a new name, run 'ashlar masters replace "
-              + config.name()
-              + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS' against a running master, and start it with --join");
+              + ", so it cannot safely vote. Give it an empty directory and a new name, run "
+              + ShellWords.command(
+                  "ashlar masters replace %s NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS", config.name())
+              + " against a running master, and start it with --join");
     }
   }
 

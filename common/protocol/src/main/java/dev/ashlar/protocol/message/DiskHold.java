@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.internal.text.ShellWords;
+
 /**
  * The leader's order not to format a {@link BlankDisk}, whose disk may just be unmounted.
  *
@@ -13,8 +15,11 @@ public record DiskHold(
 
   /** The advice for the operator. */
   public String remedy() {
-    return ("If the drive works, mount it, after unlocking it if it is encrypted. If it is gone for good, run 'ashlar disk replace %2$s NEW' on %1$s with a new device. "
-            + "If you have already mounted a new, empty drive at that path, run 'ashlar disk accept %1$s:%2$s' instead")
-        .formatted(server, path);
+    return ("If the drive works, mount it, after unlocking it if it is encrypted. If it is gone for good, "
+            + "run %s on %s with a new device. If you have already mounted a new, empty drive at that path, run %s instead")
+        .formatted(
+            ShellWords.command("ashlar disk replace %s NEW", path),
+            server,
+            ShellWords.command("ashlar disk accept %s:%s", server, path));
   }
 }

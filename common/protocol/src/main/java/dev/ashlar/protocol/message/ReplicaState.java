@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.util.Locale;
 
 /**
@@ -71,16 +72,23 @@ public record ReplicaState(
   /** The command that lists what has changed since the last complete round. */
   public String listingCommand() {
     return volume.isEmpty()
-        ? "ashlar snapshot diff " + directory + "@" + round
-        : "ashlar volume diff " + volume + "@" + round + " " + volume;
+        ? ShellWords.line("ashlar snapshot diff %s", directory + "@" + round)
+        : ShellWords.line("ashlar volume diff %s %s", volume + "@" + round, volume);
+  }
+
+  /** The command that makes this side alone writable. */
+  public String promoteCommand() {
+    return volume.isEmpty()
+        ? ShellWords.command("ashlar promote %s", directory)
+        : ShellWords.command("ashlar promote --volume %s", volume);
   }
 
   /** The reason and the remedy for a change that is refused. */
   public String whyReadOnly() {
     String promote =
         !siteJob.isEmpty()
-            ? "'ashlar replication promote " + siteJob + "'"
-            : "'ashlar promote " + (volume.isEmpty() ? directory : "--volume " + volume) + "'";
+            ? ShellWords.command("ashlar replication promote %s", siteJob)
+            : promoteCommand();
     return title()
         + switch (role) {
           case COPY ->

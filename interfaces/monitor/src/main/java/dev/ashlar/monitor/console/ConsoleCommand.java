@@ -12,6 +12,7 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.monitor.cluster.MasterPoll;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -88,8 +89,13 @@ public final class ConsoleCommand extends DescribedCommand {
             .err()
             .println(
                 Terminal.harmless(
-                    "This console listens only on its own host. Open the link while 'ssh -N -L %1$d:127.0.0.1:%1$d %2$s' runs."
-                        .formatted(URI.create(link).getPort(), host(address))));
+                    "This console listens only on its own host. Open the link while %s runs."
+                        .formatted(
+                            ShellWords.command(
+                                "ssh -N -L %s:127.0.0.1:%s %s",
+                                URI.create(link).getPort(),
+                                URI.create(link).getPort(),
+                                host(address)))));
       }
     }
     return ExitCode.GOOD;

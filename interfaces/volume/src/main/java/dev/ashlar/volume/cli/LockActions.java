@@ -3,6 +3,7 @@ package dev.ashlar.volume.cli;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.LockOptions;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.volume.VolumeName;
 import java.io.IOException;
 import java.time.Duration;
@@ -45,9 +46,8 @@ final class LockActions {
           snapshot
               + " is not held by '"
               + call.operand(1)
-              + "': see 'ashlar volume info "
-              + snapshot.volume()
-              + "'");
+              + "': see "
+              + ShellWords.command("ashlar volume info %s", snapshot.volume()));
     }
   }
 }

@@ -7,6 +7,7 @@ import dev.ashlar.cli.internal.LockOptions;
 import dev.ashlar.cli.internal.ScheduleChange;
 import dev.ashlar.cli.transfer.SnapshotStreams;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.volume.VolumeDiff;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
@@ -74,10 +75,9 @@ final class SnapshotActions {
             call.terminal()
                 .err()
                 .println(
-                    "The state before is kept for three days, unless the cluster gets 95 % full;"
-                        + " 'ashlar volume rollback "
-                        + kept
-                        + "' returns to it."));
+                    "The state before is kept for three days, unless the cluster gets 95 % full; "
+                        + ShellWords.command("ashlar volume rollback %s", kept)
+                        + " returns to it."));
   }
 
   private static void schedule(VolumeCall call) throws UsageException, IOException {

@@ -7,6 +7,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.process.BindFailure;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -58,9 +59,9 @@ public final class StartFailure {
   }
 
   private static String replace(String name) {
-    return "Give this master an empty directory and a new name, run 'ashlar masters replace "
-        + name
-        + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS' against a running master, and start it with --join. If no majority of masters is left, run 'ashlar recover'";
+    return "Give this master an empty directory and a new name, run "
+        + ShellWords.command("ashlar masters replace %s NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS", name)
+        + " against a running master, and start it with --join. If no majority of masters is left, run 'ashlar recover'";
   }
 
   private static AshlarException environment(RaftSetup setup, Throwable failure) {

@@ -24,6 +24,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.FileType;
@@ -68,11 +69,10 @@ public final class ProtectionGuard {
               + (hold.clientLease() == 0
                   ? " is held by '" + hold.holder() + "': if that holder no longer needs it, run"
                   : " is mapped or being sent: unmap it on the hosts that 'ashlar volume info' lists for it, wait for the transfer, or run")
-              + (target.isOfVolume() ? " 'ashlar volume release " : " 'ashlar snapshot release ")
-              + target.operand(t)
               + " "
-              + hold.holder()
-              + "'");
+              + ShellWords.command(
+                  "ashlar %s release %s %s",
+                  target.isOfVolume() ? "volume" : "snapshot", target.operand(t), hold.holder()));
     }
   }
 

@@ -5,6 +5,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Quotes the words of printed commands. Users choose the names in them, and an admin pastes them
@@ -23,6 +24,23 @@ public final class ShellWords {
     return word.codePoints().noneMatch(SafeText::isUnprintable)
         ? "'" + word.replace("'", "'\\''") + "'"
         : "$'" + HexFormat.of().withPrefix("\\x").formatHex(FileNames.toBytes(word)) + "'";
+  }
+
+  /**
+   * A command for the middle of a sentence. It stands in single quotes, unless it has quotes of its
+   * own: pasted together with those marks, it would have its names outside of all quotes. It then
+   * stands in parentheses, with or without which a shell runs it in the same way.
+   *
+   * @param format the command, with {@code %s} for each word that is to be quoted
+   */
+  public static String command(String format, Object... words) {
+    String line = line(format, words);
+    return line.contains("'") ? "( " + line + " )" : "'" + line + "'";
+  }
+
+  /** Like {@link #command}, for a command on a line of its own. */
+  public static String line(String format, Object... words) {
+    return format.formatted(Stream.of(words).map(word -> quote(word.toString())).toArray());
   }
 
   /** Quotes each word, and joins them to a command line. */

@@ -17,6 +17,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.volume.VolumeIdentity;
 import dev.ashlar.volume.VolumeInfo;
@@ -199,9 +200,9 @@ public final class MapAction {
           device.path()
               + " shows an earlier state of "
               + name
-              + "; run 'ashlar volume unmap "
-              + device.path()
-              + "' first");
+              + "; run "
+              + ShellWords.command("ashlar volume unmap %s", device.path())
+              + " first");
     }
     Optional<String> usage = device == null ? Optional.empty() : device.usage();
     if (device != null && usage.isPresent()) {
@@ -341,11 +342,9 @@ public final class MapAction {
       throw new FailedException(
           "The size of "
               + name
-              + " is not a multiple of 512 bytes, so a block device would hide its end; run 'ashlar volume resize "
-              + name.volume()
-              + " "
-              + rounded
-              + "' first");
+              + " is not a multiple of 512 bytes, so a block device would hide its end; run "
+              + ShellWords.command("ashlar volume resize %s %s", name.volume(), rounded)
+              + " first");
     }
     requireOnlyWriter(set, WRITER_WAIT);
   }

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.volume.VolumeConnection;
 import dev.ashlar.volume.VolumeHost;
 import dev.ashlar.volume.VolumeName;
@@ -152,9 +153,9 @@ final class MappingExports implements Exports {
             new FailedException(
                 "Volume "
                     + volume
-                    + " has lost recent writes. Bring back the failed disks, run 'ashlar volume salvage "
-                    + volume
-                    + "', or map an earlier state with --read-only",
+                    + " has lost recent writes. Bring back the failed disks, run "
+                    + ShellWords.command("ashlar volume salvage %s", volume)
+                    + ", or map an earlier state with --read-only",
                 e);
         case TOO_LARGE ->
             new FailedException(
