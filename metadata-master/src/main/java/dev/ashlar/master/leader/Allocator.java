@@ -67,6 +67,13 @@ public record Allocator(
       groups.probeServersOf(a.avoidGroups());
     } else if (command instanceof ExtentCommand.AllocateChunks a) {
       groups.probeServersOf(a.allocation().avoidGroups());
+      if (a.detour() != null) {
+        long[] slowDisks = a.detour().slowDisks();
+        return ExtentAllocations.fill(
+            a,
+            metadata,
+            (policy, chunks, _) -> groups.detour(policy, chunks, slowDisks, acceptsNarrow));
+      }
     }
     try {
       return place(command, acceptsNarrow);

@@ -82,14 +82,23 @@ public final class Narrowing {
     if (!mayWeaken && share.freeBeyondMargin() == 0) {
       return Optional.empty();
     }
+    Policy code = widest(placement, policy);
+    Spread normalSpread = Spread.best(topology, topology.disks().keySet(), policy.width());
+    boolean asSafe =
+        code.m() == policy.m()
+            && Spread.best(topology, disks, code.width()).keepsToleranceOf(normalSpread, policy);
+    return mayWeaken || asSafe ? Optional.of(code) : Optional.empty();
+  }
+
+  /** The code that {@link #withFullParity} describes, whether or not the policy is writable. */
+  static Policy widest(Placement placement, Policy policy) {
+    Topology topology = placement.topology();
+    List<Long> disks = placement.loads().eligible().stream().map(disk -> disk.id).toList();
     int m = Math.min(policy.m(), disks.size() - 1);
     int widest = Math.min(policy.k(), disks.size() - m);
     Spread normalSpread = Spread.best(topology, topology.disks().keySet(), policy.width());
-    int k = widestThatSurvives(topology, disks, policy, m, normalSpread).orElse(widest);
-    boolean asSafe =
-        m == policy.m()
-            && Spread.best(topology, disks, k + m).keepsToleranceOf(normalSpread, policy);
-    return mayWeaken || asSafe ? Optional.of(NarrowPolicy.of(policy, k, m)) : Optional.empty();
+    return NarrowPolicy.of(
+        policy, widestThatSurvives(topology, disks, policy, m, normalSpread).orElse(widest), m);
   }
 
   /** Whether the policy lacks disks that are absent, rather than full. */

@@ -316,9 +316,7 @@ public final class Placement {
     if (narrow && !required) {
       return List.of();
     }
-    boolean useful =
-        writable.stream().noneMatch(Choice::whole)
-            && existing < MAX_GROUP_FACTOR * wanted(policy, topology.disks().size());
+    boolean useful = writable.stream().noneMatch(Choice::whole) && mayAddGroups(policy);
     // If full or absent disks block every group, a single new one would take all writes and fill
     // its disks unevenly, in slots too large to move.
     boolean blocked = useful && (required || disks < inService().size()) && disks > policy.width();
@@ -505,6 +503,17 @@ public final class Placement {
     Neighbors neighbors = loads().neighbors(group, index);
     return neighbors.crowding(loads().get(disk))
         - neighbors.crowding(loads().get(group.members()[index]));
+  }
+
+  /** Whether a policy has fewer groups than absent disks may cause it to get. */
+  boolean mayAddGroups(Policy policy) {
+    String name = policy.toString();
+    return topology.groups().values().stream().filter(g -> g.policy().equals(name)).count()
+        < MAX_GROUP_FACTOR * wanted(policy, topology.disks().size());
+  }
+
+  Topology allClasses() {
+    return allClasses;
   }
 
   Topology topology() {

@@ -2,12 +2,16 @@ package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.lifecycle.LifecycleActions;
 import dev.ashlar.master.placement.Ailment;
+import dev.ashlar.master.placement.BalanceStrategy;
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Detours;
+import dev.ashlar.master.placement.GroupSelector;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.MovePlanner;
 import dev.ashlar.master.placement.Narrowing;
@@ -15,9 +19,13 @@ import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.SpacePressure;
 import dev.ashlar.master.state.Lifecycle.DiskMode;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.NarrowPolicy;
+import dev.ashlar.protocol.Policy;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
@@ -170,5 +178,38 @@ final class AilingDiskTest {
             List.of(), List.of(new Lifecycle.DiskModeRow(slow, DiskMode.FAILED, 0))));
     cluster.world.apply(drain);
     assertEquals(DiskMode.FAILED, cluster.topology().lifecycle().disk(slow).mode());
+  }
+
+  private long[] detour(Policy policy, long... reported) throws AshlarException {
+    var placement = new Placement(cluster.topology(), cluster.view());
+    return new Detours(placement, reported, new GroupSelector(BalanceStrategy.TWO_CHOICES))
+        .choose(policy, 20, true, new Random(1));
+  }
+
+  @Test
+  void detourAvoidsTheDisksThatTheLeaderOrTheWriterFindsSlow() throws Exception {
+    start("rs-4-2", 3, 3);
+    long reported = cluster.topology().disks().lastKey();
+    for (long id : detour(cluster.world.policy, reported)) {
+      var group = cluster.topology().groups().get(id);
+      assertFalse(group.has(slow) || group.has(reported));
+    }
+  }
+
+  @Test
+  void detourKeepsTheParityInANarrowerCodeIfNoGroupHasTheFreeDisk() throws Exception {
+    start("rs-4-2", 3, 3);
+    long neighbor = cluster.topology().disks().tailMap(slow + 1).firstKey();
+    assertEquals(cluster.topology().host(slow), cluster.topology().host(neighbor));
+    var offer = assertThrows(AshlarException.class, () -> detour(cluster.world.policy, neighbor));
+    Policy code = NarrowPolicy.offeredBy(offer).orElseThrow();
+    assertEquals(List.of(3, 2), List.of(code.k(), code.m()));
+  }
+
+  @Test
+  void noDetourExistsWithoutAFreeDisk() throws Exception {
+    start("rs-4-2", 3, 2);
+    var refusal = assertThrows(AshlarException.class, () -> detour(cluster.world.policy));
+    assertEquals(Optional.empty(), NarrowPolicy.offeredBy(refusal));
   }
 }

@@ -1,7 +1,9 @@
 package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
+import dev.ashlar.protocol.message.ExtentCommand;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.Set;
@@ -51,9 +53,14 @@ public final class ServerHealth {
 
   private static final int SAMPLES = 64;
 
+  private static final long NO_DETOUR_NS = 1_000 * MS;
+
+  private record NoDetour(long[] slowDisks, long atNs) {}
+
   private final Map<String, Backoff> failedServers = new ConcurrentHashMap<>();
   private final Map<String, Long> refusedBatchNs = new ConcurrentHashMap<>();
   private final Map<Long, Disk> disks = new ConcurrentHashMap<>();
+  private final Map<Policy, NoDetour> noDetours = new ConcurrentHashMap<>();
   private final LongSupplier nanoClock;
   private volatile Set<Long> ailing = Set.of();
 
@@ -168,6 +175,30 @@ public final class ServerHealth {
     if (isSilent(place, lateNs(place))) {
       disk(place).backoff.avoid(nanoClock.getAsLong(), SLOW_AVOID_NS);
     }
+  }
+
+  /** The disks that have failed or were too slow moments ago, in ascending order. */
+  public long[] avoidedDisks() {
+    long nowNs = nanoClock.getAsLong();
+    return disks.entrySet().stream()
+        .filter(disk -> disk.getValue().backoff.avoided(nowNs))
+        .mapToLong(Map.Entry::getKey)
+        .sorted()
+        .limit(ExtentCommand.Detour.MAX_DISKS)
+        .toArray();
+  }
+
+  /** Records that the leader has no whole placement group of a policy without these disks. */
+  public void recordNoDetour(Policy policy, long[] slowDisks) {
+    noDetours.put(policy, new NoDetour(slowDisks, nanoClock.getAsLong()));
+  }
+
+  /** Whether {@link #recordNoDetour} was called moments ago, so that asking again is pointless. */
+  public boolean hasNoDetour(Policy policy, long[] slowDisks) {
+    NoDetour last = noDetours.get(policy);
+    return last != null
+        && nanoClock.getAsLong() - last.atNs < NO_DETOUR_NS
+        && Arrays.equals(last.slowDisks, slowDisks);
   }
 
   /** Whether the disk or its server has failed moments ago. */

@@ -3,6 +3,7 @@ package dev.ashlar.client.internal.stripe;
 import dev.ashlar.client.internal.read.Extent;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Lease;
+import dev.ashlar.client.internal.session.ServerHealth;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -181,6 +182,43 @@ public final class ChunkAllocator implements AutoCloseable {
     }
   }
 
+  /** Implements {@link ChunkPlaces#findDetour}. */
+  @Nullable ChunkPlace allocateDetour(Policy policy, long failedGroup) throws AshlarException {
+    ServerHealth health = services.writeHealth();
+    long[] slowDisks = health.avoidedDisks();
+    if (health.hasNoDetour(policy, slowDisks)) {
+      return null;
+    }
+    ExtentCommand.Allocation request = request(policy, 1, new long[] {failedGroup});
+    try {
+      ChunkPlace place =
+          submit(request, new int[0], new ExtentCommand.Detour(slowDisks)).getFirst();
+      if (place.blocks().stream()
+          .allMatch(block -> block.reachable() && !health.isAvoided(block))) {
+        return place;
+      }
+      discard(request);
+    } catch (AshlarException e) {
+      Optional<Policy> offered = NarrowPolicy.offeredBy(e);
+      if (offered.isPresent() && mayNarrow()) {
+        throw e;
+      }
+      if (offered.isPresent()) {
+        return null; // other writers of this client may accept it
+      }
+      if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.NO_SPACE) {
+        discard(request); // the outcome may be unknown
+        throw e;
+      }
+    }
+    health.recordNoDetour(policy, slowDisks);
+    return null;
+  }
+
+  private synchronized boolean mayNarrow() {
+    return mayNarrow;
+  }
+
   /** The leader waits only for the space of those abandoned chunks that it has been told about. */
   private List<ChunkPlace> submitMakingRoom(ExtentCommand.Allocation request)
       throws AshlarException {
@@ -305,13 +343,20 @@ public final class ChunkAllocator implements AutoCloseable {
 
   private List<ChunkPlace> submit(ExtentCommand.Allocation request, int[] discardSlots)
       throws AshlarException {
+    return submit(request, discardSlots, null);
+  }
+
+  private List<ChunkPlace> submit(
+      ExtentCommand.Allocation request, int[] discardSlots, ExtentCommand.@Nullable Detour detour)
+      throws AshlarException {
     Command command =
         new ExtentCommand.AllocateChunks(
             lease.inode(),
             lease.epoch(),
             request,
             discardSlots,
-            discardSlots.length == 0 ? demand.current() : null);
+            discardSlots.length == 0 ? demand.current() : null,
+            detour);
     MasterReply.Allocated reply =
         declined
             ? services.masters().submitDecliningNarrowCodes(command, MasterReply.Allocated.class)

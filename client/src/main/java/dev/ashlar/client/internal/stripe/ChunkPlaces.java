@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ChunkPlace;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /** Supplies the chunks that a {@link ContentWriter} fills, by their position in its byte stream. */
 public interface ChunkPlaces {
@@ -11,6 +12,22 @@ public interface ChunkPlaces {
 
   /** A replacement for a chunk whose servers failed. The old chunk is deleted soon. */
   ChunkPlace reallocate(int index, long[] avoidGroups) throws AshlarException;
+
+  /**
+   * Stages a chunk on disks that can take all of its blocks, for {@link #takeDetour} or {@link
+   * #declineDetour}. Returns null if there are none. Fails with CONFLICT if only a narrower code
+   * has such disks.
+   */
+  default @Nullable ChunkPlace findDetour(long failedGroup) throws AshlarException {
+    return null;
+  }
+
+  /** Like {@link #reallocate}, with the result of {@link #findDetour}. */
+  default ChunkPlace takeDetour(int index, ChunkPlace detour) {
+    return detour;
+  }
+
+  default void declineDetour(ChunkPlace detour) {}
 
   /**
    * Fails as {@link #reallocate} would, such as with NO_SPACE. A stream that can be {@linkplain

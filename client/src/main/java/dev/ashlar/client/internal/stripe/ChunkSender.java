@@ -38,6 +38,9 @@ final class ChunkSender implements AutoCloseable {
   /** The relocations of one chunk that are tried before the master deadline applies. */
   private static final int MAX_RESTARTS = 6;
 
+  /** After so many relocations, a chunk leaves a slow disk out. This bounds the delay. */
+  private static final int MAX_DETOURS = 3;
+
   /** The placement groups that are tried to find one without recently failed servers. */
   private static final int MAX_GROUPS_TRIED = 4;
 
@@ -107,7 +110,30 @@ final class ChunkSender implements AutoCloseable {
     dropAvoidedDisks(chunk);
     inFlight.add(chunk);
     if (chunk.hasTooFewBlocks() || chunk.keep() == 0 && hasRecentFailures(chunk.place())) {
-      restart(chunk);
+      restart(chunk, null);
+    }
+    while (needsDetour(chunk)) {
+      detour(chunk);
+    }
+  }
+
+  private boolean needsDetour(ChunkWrite chunk) {
+    return chunk.restarts() < MAX_DETOURS && chunk.needsDetour() && inFlight.contains(chunk);
+  }
+
+  /** Moves a chunk that would lack the block of a slow disk, if other disks can take all blocks. */
+  private void detour(ChunkWrite chunk) throws AshlarException {
+    chunk.detourConsidered();
+    ChunkPlace other;
+    try {
+      other = places.findDetour(chunk.place().group());
+    } catch (AshlarException e) {
+      chunk.supersede(); // it is handed over, if anything
+      throw e;
+    }
+    if (other != null) {
+      chunk.supersede();
+      restart(chunk, other);
     }
   }
 
@@ -170,6 +196,7 @@ final class ChunkSender implements AutoCloseable {
           late != null;
           late = chunk.laggingStream(now, services.writeHealth()::writePatienceNs)) {
         services.writeHealth().recordFailure(late.place(), ErrorCode.TIMEOUT);
+        chunk.noteSlowDisk();
         dropDisk(
             chunk,
             late,
@@ -280,6 +307,9 @@ final class ChunkSender implements AutoCloseable {
                   + error.getMessage(),
               error);
       case UNAVAILABLE, TIMEOUT, INTERNAL, DISK_FAILED, DATA_AWAY -> {
+        if (error.code() == ErrorCode.TIMEOUT) {
+          chunk.noteSlowDisk();
+        }
         services.writeHealth().recordFailure(stream.place(), error.code());
         dropDisk(chunk, stream, "failed: " + error.getMessage());
       }
@@ -301,6 +331,7 @@ final class ChunkSender implements AutoCloseable {
             || stream.refusedForNs() > services.config().blockTimeout().toNanos()) {
           dropDisk(chunk, stream, "failed: " + error.getMessage());
           if (busy) {
+            chunk.noteSlowDisk();
             services.writeHealth().recordFailure(stream.place(), error.code());
           }
         }
@@ -314,15 +345,20 @@ final class ChunkSender implements AutoCloseable {
     services.stats().givenUpBlocks.increment();
   }
 
-  /** Collects the finished chunks, and relocates one that has too few servers left. */
+  /** Collects the finished chunks, and relocates those that lack servers. */
   private void collectFinished() throws AshlarException {
+    for (ChunkWrite chunk : restarting ? List.<ChunkWrite>of() : List.copyOf(inFlight)) {
+      while (needsDetour(chunk)) {
+        detour(chunk);
+      }
+    }
     Iterator<ChunkWrite> all = inFlight.iterator();
     ChunkWrite stuck = null;
     while (all.hasNext()) {
       ChunkWrite chunk = all.next();
       if (chunk.hasTooFewBlocks()) {
         stuck = chunk;
-      } else if (chunk.ended()) {
+      } else if (chunk.ended() && !needsDetour(chunk)) {
         all.remove();
         firstFailureNs.remove(chunk);
         sealed.put(chunk.index(), chunk.committed());
@@ -333,24 +369,29 @@ final class ChunkSender implements AutoCloseable {
       }
     }
     if (stuck != null && !restarting) {
-      restart(stuck);
+      restart(stuck, null);
     }
   }
 
-  private void restart(ChunkWrite chunk) throws AshlarException {
+  /**
+   * @param detour the new place, or null to find one
+   */
+  private void restart(ChunkWrite chunk, @Nullable ChunkPlace detour) throws AshlarException {
     restarting = true;
     try {
-      relocate(chunk);
+      relocate(chunk, detour);
     } finally {
       restarting = false;
     }
   }
 
-  private void relocate(ChunkWrite chunk) throws AshlarException {
+  private void relocate(ChunkWrite chunk, @Nullable ChunkPlace detour) throws AshlarException {
     String failures = chunk.describeFailures();
     String full = chunk.full();
     if (!chunk.reclaim()) {
-      if (full != null) {
+      if (detour != null) {
+        places.declineDetour(detour);
+      } else if (full != null) {
         // The data was evicted, so the caller must write it again. If no other disk has space, the
         // leader says so here, once it has learned of the full ones.
         Waits.sleep(services.world(), FULL_DISK_REPORT_MS);
@@ -363,14 +404,19 @@ final class ChunkSender implements AutoCloseable {
     List<StripeBatch> batches = List.copyOf(chunk.batches());
     boolean complete = chunk.complete();
     try {
+      if (detour != null) {
+        moveTo(chunk, places.takeDetour(chunk.index(), detour));
+      }
       // Batches that were added to a doomed chunk could be evicted, so they are held until a group
       // works.
-      do {
+      for (boolean isPlaced = detour != null;
+          !isPlaced || chunk.hasTooFewBlocks();
+          isPlaced = true) {
         if (chunk.restarts() >= MAX_RESTARTS && (full != null || waitedLongEnough(chunk))) {
           throw full != null ? noSpaceError(chunk, full) : tooFewServersError(chunk, failures);
         }
         place(chunk);
-      } while (chunk.hasTooFewBlocks());
+      }
     } catch (Throwable e) {
       chunk.retain(batches);
       throw e;
@@ -408,6 +454,9 @@ final class ChunkSender implements AutoCloseable {
     while (!inFlight.isEmpty()) {
       awaitReplies();
       for (ChunkWrite chunk : List.copyOf(inFlight)) {
+        if (needsDetour(chunk)) {
+          chunk.supersede();
+        }
         if (!chunk.decodable()) {
           throw unrecoverableError(chunk);
         }
@@ -444,8 +493,12 @@ final class ChunkSender implements AutoCloseable {
       Waits.sleep(
           services.world(), RESTART_PAUSE_MS << Math.min(chunk.restarts(), MAX_RESTARTS - 1));
     }
+    moveTo(chunk, chooseOtherGroup(chunk));
+  }
+
+  private void moveTo(ChunkWrite chunk, ChunkPlace place) {
     services.stats().restartedChunks.increment();
-    chunk.restart(chooseOtherGroup(chunk));
+    chunk.restart(place);
     dropAvoidedDisks(chunk);
   }
 

@@ -21,6 +21,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Supplies newly staged chunks for a byte stream, and maps the stream to their slots. */
 public final class ChunkUpload implements ChunkPlaces {
@@ -85,6 +86,9 @@ public final class ChunkUpload implements ChunkPlaces {
   private final Policy policy;
   private final long expectedChunks;
 
+  /** A detour may need another attempt, so the last one leaves a slow disk out instead. */
+  private boolean isLastAttempt;
+
   /** The chunks that are not yet part of a {@link #result}, by their position in the stream. */
   private final Map<Integer, ChunkPlace> places = new TreeMap<>();
 
@@ -112,6 +116,7 @@ public final class ChunkUpload implements ChunkPlaces {
     Policy code = allocator.effective(policy);
     for (int attempt = 1; ; ) {
       ChunkUpload upload = new ChunkUpload(allocator, code, length);
+      upload.isLastAttempt = attempt == MAX_ATTEMPTS;
       try (ContentWriter writer = new ContentWriter(name, services, code, upload)) {
         writer.expect(length);
         source.writeTo(writer);
@@ -141,6 +146,21 @@ public final class ChunkUpload implements ChunkPlaces {
   @Override
   public ChunkPlace reallocate(int index, long[] avoidGroups) throws AshlarException {
     return assign(index, allocator.allocate(policy, 1, avoidGroups));
+  }
+
+  @Override
+  public @Nullable ChunkPlace findDetour(long failedGroup) throws AshlarException {
+    return isLastAttempt ? null : allocator.allocateDetour(policy, failedGroup);
+  }
+
+  @Override
+  public ChunkPlace takeDetour(int index, ChunkPlace detour) {
+    return assign(index, detour);
+  }
+
+  @Override
+  public void declineDetour(ChunkPlace detour) {
+    allocator.discard(detour.index());
   }
 
   @Override

@@ -38,6 +38,14 @@ final class ChunkWrite {
   private boolean expired;
   private @Nullable String full;
 
+  private boolean hasLeftOutSlowDisk;
+
+  /** The number of failed blocks when a detour was last considered in this attempt. */
+  private int failuresConsidered;
+
+  /** Whether this attempt must not be committed, because other disks can take all blocks. */
+  private boolean superseded;
+
   /**
    * Creates a chunk of which nothing has been sent.
    *
@@ -59,6 +67,7 @@ final class ChunkWrite {
       streams.add(stream);
       if (!stream.place().reachable()) {
         stream.fail("has no disk at present");
+        noteSlowDisk(); // only the leader knows whether it is slow or absent
       }
     }
   }
@@ -73,6 +82,9 @@ final class ChunkWrite {
     length = 0;
     complete = false;
     full = null;
+    hasLeftOutSlowDisk = false;
+    failuresConsidered = 0;
+    superseded = false;
     restarts += expired ? 0 : 1;
     expired = false;
     streams.clear();
@@ -165,6 +177,7 @@ final class ChunkWrite {
           && liveBlocks() > policy.minimumBlocks()
           && failedRecently.test(stream.place())) {
         fail(stream, "was left out because it failed moments ago");
+        noteSlowDisk();
       }
     }
   }
@@ -229,9 +242,33 @@ final class ChunkWrite {
     return servers >= policy.minimumBlocks();
   }
 
+  /**
+   * Whether the chunk would lack a block because of a slow disk, and has lost a block since {@link
+   * #detourConsidered}.
+   */
+  boolean needsDetour() {
+    return hasLeftOutSlowDisk
+        && policy.width() - liveBlocks() > failuresConsidered
+        && !hasTooFewBlocks();
+  }
+
+  /** Records that a block is dropped although its disk may only be slow. */
+  void noteSlowDisk() {
+    hasLeftOutSlowDisk = true;
+  }
+
+  void detourConsidered() {
+    failuresConsidered = policy.width() - liveBlocks();
+  }
+
+  /** Makes {@link #hasTooFewBlocks} true until the next restart. */
+  void supersede() {
+    superseded = true;
+  }
+
   /** Whether too many blocks failed for the chunk to be committed. */
   boolean hasTooFewBlocks() {
-    return liveBlocks() < policy.minimumBlocks() || rootsUnknown();
+    return superseded || liveBlocks() < policy.minimumBlocks() || rootsUnknown();
   }
 
   /**

@@ -73,6 +73,8 @@ public sealed interface ExtentCommand extends Command.Extension {
    * quota may have only the first chunk.
    *
    * @param reservation replaces the earlier one; if null, the masters estimate it
+   * @param detour if not null, only a placement group with all of its disks will do. The leader
+   *     answers CONFLICT if it has none. It does not log this field
    */
   @Tag(1000)
   record AllocateChunks(
@@ -80,11 +82,30 @@ public sealed interface ExtentCommand extends Command.Extension {
       long epoch,
       Allocation allocation,
       int[] discardSlots,
-      @Nullable Reservation reservation)
+      @Nullable Reservation reservation,
+      @Nullable Detour detour)
       implements ExtentCommand {
     public AllocateChunks(long inode, long epoch, Allocation allocation, int[] discardSlots) {
       this(inode, epoch, allocation, discardSlots, null);
     }
+
+    public AllocateChunks(
+        long inode,
+        long epoch,
+        Allocation allocation,
+        int[] discardSlots,
+        @Nullable Reservation reservation) {
+      this(inode, epoch, allocation, discardSlots, reservation, null);
+    }
+  }
+
+  /**
+   * A writer's request for other disks, without which it would leave out a block.
+   *
+   * @param slowDisks the disks that the writer has recently found too slow; may be empty
+   */
+  record Detour(long[] slowDisks) {
+    public static final int MAX_DISKS = 256;
   }
 
   /**

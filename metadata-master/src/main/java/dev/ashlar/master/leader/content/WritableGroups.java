@@ -4,6 +4,7 @@ import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.liveness.StoppedServers;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Detours;
 import dev.ashlar.master.placement.GroupSelector;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Placement;
@@ -82,6 +83,28 @@ public final class WritableGroups {
       refresh(metadata.reload(), useReserve);
     }
     return !missing.isEmpty();
+  }
+
+  /**
+   * Chooses groups with all of their disks for a writer that would otherwise leave out a block.
+   *
+   * @throws AshlarException CONFLICT if no disk is free to take the block, or the offer of a
+   *     narrower code if a disk is free but is in no such group
+   */
+  public long[] detour(Policy policy, Allocation a, long[] slowDisks, boolean acceptsNarrow)
+      throws AshlarException {
+    for (LogCommand.CreateGroup group : detours(a, slowDisks).missingGroups(policy)) {
+      metadata.proposeAndWait(group);
+      var _ = metadata.reload();
+    }
+    synchronized (this) {
+      return detours(a, slowDisks)
+          .choose(policy, a.count(), acceptsNarrow, metadata.world().random());
+    }
+  }
+
+  private synchronized Detours detours(Allocation a, long[] slowDisks) {
+    return new Detours(refresh(metadata.topology(), a.useReserve()), slowDisks, selector);
   }
 
   synchronized boolean allDisksWritable(Policy policy, long[] groups) {
