@@ -226,7 +226,7 @@ final class BasicCases {
           switch (command) {
             case "put" -> cluster.run("put", "-r", tree.toString(), "/tree");
             case "get" -> cluster.run("get", "-r", "/tree", tree + "-got");
-            default -> cluster.run("rm", "-r", "/tree");
+            default -> cluster.run("rm", "-r", "--no-snapshot", "/tree");
           };
       Result rate =
           Result.of(command + " -r, " + files + " of 16 KiB")

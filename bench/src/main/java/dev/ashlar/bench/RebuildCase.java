@@ -77,7 +77,7 @@ final class RebuildCase {
       rebuildIdle("rebuild of a lost disk", files, spareServers < 2);
       rebuildDuringGets(files, spareServers < 3);
     }
-    cluster.run("rm", "-r", DIRECTORY);
+    cluster.run("rm", "-r", "--no-snapshot", DIRECTORY);
     replaceDisks();
   }
 

@@ -313,6 +313,51 @@ public final class Snapshots {
     return List.copyOf(all);
   }
 
+  /**
+   * Takes a snapshot that expires by itself, and that only this user and the superuser can read.
+   * The amounts tell the runs of a routine job from a mistake. Fails with TOO_LARGE if the cluster
+   * cannot keep it.
+   *
+   * @param prefix starts its name, which ends with the time
+   * @param deletedEntries the number of entries that the caller is about to delete
+   * @param lostBytes the length of the files that the caller is about to delete or replace
+   */
+  public Snapshot createSafetySnapshot(
+      long directory, String prefix, long deletedEntries, long lostBytes) throws AshlarException {
+    services.level().require(FeatureLevel.SAFETY_SNAPSHOTS, "A safety snapshot");
+    List<String> taken = new ArrayList<>();
+    while (true) {
+      String name = SnapshotNames.unused(prefix, services.world().wallMs(), taken);
+      var command =
+          new TreeCommand.CreateSafetySnapshot(
+              directory,
+              name,
+              services.world().secure().nextLong(),
+              services.config().uid(),
+              deletedEntries,
+              lostBytes);
+      TreeReply.SnapshotPage page =
+          Calls.orNull(
+              () -> masters().submit(command, TreeReply.SnapshotPage.class), ErrorCode.EXISTS);
+      if (page != null) {
+        return page.snapshots().getFirst();
+      }
+      taken.add(name);
+    }
+  }
+
+  /**
+   * The attributes that a directory had. The top of a safety snapshot shows another owner and mode,
+   * which keep it private.
+   */
+  public Attr originalAttr(long directory) throws AshlarException {
+    TreeReply.Located top = locate(directory, directory).get(SnapshotIds.inode(directory));
+    if (top == null) {
+      throw new AshlarException(ErrorCode.NOT_FOUND, "The snapshot has been removed");
+    }
+    return top.attr();
+  }
+
   /** Fails with NOT_FOUND if the directory has no such snapshot. */
   public Snapshot get(long directory, String name) throws AshlarException {
     return listWithSafetySnapshots(directory).stream()

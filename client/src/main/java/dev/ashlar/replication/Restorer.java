@@ -15,7 +15,6 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
 import dev.ashlar.replication.internal.ObjectLocks;
@@ -341,16 +340,12 @@ public final class Restorer {
 
   /** Falls back to an ordinary snapshot if the cluster has no room for one that expires. */
   private Snapshot takeExpiringSafety() throws AshlarException {
-    var command =
-        new TreeCommand.CreateSafetySnapshot(
-            snapshot.directory(), unusedSafetyName(), world.secure().nextLong());
-    TreeReply.SnapshotPage taken =
+    // Its effect is unknown, and restores are no routine.
+    Snapshot taken =
         Calls.orNull(
-            () ->
-                fs.commandChannel(FeatureLevel.SAFETY_SNAPSHOTS, "A safety snapshot")
-                    .submit(command, TreeReply.SnapshotPage.class),
+            () -> fs.snapshots().createSafetySnapshot(snapshot.directory(), SAFETY_PREFIX, 0, 0),
             ErrorCode.TOO_LARGE);
-    return taken == null ? takeSafety() : taken.snapshots().getFirst();
+    return taken == null ? takeSafety() : taken;
   }
 
   private String unusedSafetyName() throws AshlarException {

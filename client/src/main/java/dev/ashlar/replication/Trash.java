@@ -59,10 +59,15 @@ final class Trash {
 
   /** Moves an entry here. A further name of a file that is here already is removed. */
   void put(long directory, String entry, long object) throws AshlarException {
-    if (!Calls.attempt(
-        () -> fs.rename(directory, entry, inode, nameOf(object), true, false), ErrorCode.EXISTS)) {
-      fs.unlink(directory, entry);
-    }
+    fs.guard()
+        .named(directory, entry, object)
+        .run(() -> {
+          if (!Calls.attempt(
+              () -> fs.rename(directory, entry, inode, nameOf(object), true, false),
+              ErrorCode.EXISTS)) {
+            fs.unlink(directory, entry);
+          }
+        });
   }
 
   /** Deletes this directory with all that is left in it. */

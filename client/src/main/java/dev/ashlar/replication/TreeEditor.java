@@ -324,7 +324,9 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
       if (live != null && live.inode() == old.inode() && kept) {
         trash.put(old.parent(), old.name(), old.inode());
       } else if (live != null && live.inode() == old.inode()) {
-        fs.unlink(old.parent(), old.name());
+        fs.guard()
+            .named(old.parent(), old.name(), old.inode())
+            .run(() -> fs.unlink(old.parent(), old.name()));
       }
     });
   }

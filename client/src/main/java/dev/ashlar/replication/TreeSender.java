@@ -146,7 +146,7 @@ final class TreeSender implements AutoCloseable {
   void sendTree(long from, long to) throws IOException {
     inBase = new Locator(fs, from);
     findClones(from, to);
-    Attr root = fs.getattr(to);
+    Attr root = local == null ? fs.getattr(to) : fs.snapshots().originalAttr(to);
     if (from == 0) {
       emit(new Change.Enter("/"));
       sendBelow("/", new MasterReply.Entry("", root), false);

@@ -1,6 +1,7 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Guard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
@@ -69,13 +70,21 @@ public record Trees(AshlarFileSystem fs, World world) {
               }
 
               @Override
-              protected void unlink(long directory, String path, String entry) throws IOException {
-                tasks.run(() -> fs.unlink(directory, entry));
+              protected void unlink(long directory, String path, MasterReply.Entry entry)
+                  throws IOException {
+                tasks.run(() ->
+                    whileListed(directory, entry).run(() -> fs.unlink(directory, entry.name())));
               }
 
               @Override
-              protected void rmdir(long directory, String path, String entry) throws IOException {
-                tasks.then(() -> fs.rmdir(directory, entry));
+              protected void rmdir(long directory, String path, MasterReply.Entry entry)
+                  throws IOException {
+                tasks.then(() ->
+                    whileListed(directory, entry).run(() -> fs.rmdir(directory, entry.name())));
+              }
+
+              private Guard whileListed(long directory, MasterReply.Entry entry) {
+                return fs.guard().named(directory, entry.name(), entry.attr().inode());
               }
             }) {
       removal.run(Subtrees.committed(fs), parent, "/", new MasterReply.Entry(name, top));

@@ -80,6 +80,10 @@ public final class MvCommand extends FileCommand {
     if (!from.attr().isDirectory()) {
       targets.take(place);
     }
-    files.rename(from.parent(), from.name(), place.parent(), place.name(), noReplace);
+    files.whileNamed(
+        from.parent(),
+        from.name(),
+        from.attr().inode(),
+        () -> files.rename(from.parent(), from.name(), place.parent(), place.name(), noReplace));
   }
 }

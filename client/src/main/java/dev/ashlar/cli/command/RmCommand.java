@@ -3,15 +3,12 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
-import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.SafetySnapshot;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.transfer.Tasks;
-import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -27,12 +24,13 @@ import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
-import java.util.HashMap;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 
 /** rm: removes files and trees. */
 public final class RmCommand extends FileCommand {
@@ -41,16 +39,18 @@ public final class RmCommand extends FileCommand {
 
   public RmCommand() {
     super(
-        "rm [-r] [-f] [--snapshot] REMOTE...",
+        "rm [-r] [-f] [--snapshot | --no-snapshot] [--yes] REMOTE...",
         "remove files or directory trees",
         """
-        Space is reclaimed in the background. Symbolic links are removed, never followed.
+        Symbolic links are removed, never followed.
         If any tree has a directory that must stay, for example for its snapshots, nothing is removed.
-        --snapshot first takes a safety snapshot of the parent directory, and prints the command that undoes the removal.
-        The snapshot expires after a week, or when its space is needed. If none can be taken, nothing is removed.
+        With -r, it first takes a safety snapshot of the parent directory, and prints the command that undoes the removal.
+        The snapshot expires after a week, or when its space is needed. If none can be taken, as in a full cluster,
+        the removal needs --yes. On a terminal, it asks instead.
         """,
         "ashlar rm /docs/draft.txt",
-        "ashlar rm -r --snapshot /backup/2019");
+        "ashlar rm -r /backup/2019",
+        "ashlar rm -r --no-snapshot /scratch/build");
   }
 
   @Override
@@ -58,9 +58,11 @@ public final class RmCommand extends FileCommand {
     return Connection.options()
         .addOption("r", "recursive", false, "remove directories and their contents")
         .addOption("f", "force", false, "ignore missing files")
+        .addOption(CommandOptions.flag("snapshot", "take a safety snapshot even without -r"))
         .addOption(
             CommandOptions.flag(
-                "snapshot", "first take a safety snapshot, so that the removal can be undone"));
+                "no-snapshot", "take no safety snapshot, so that the space is freed at once"))
+        .addOption("y", "yes", false, "go on even if no safety snapshot can be taken");
   }
 
   @Override
@@ -68,6 +70,9 @@ public final class RmCommand extends FileCommand {
     List<String> paths =
         CommandOptions.remotes(
             in.operands(in.has("f") ? 0 : 1, Integer.MAX_VALUE, "at least one REMOTE"));
+    if (in.has("snapshot") && in.has("no-snapshot")) {
+      throw new UsageException("Give either --snapshot or --no-snapshot");
+    }
     if (paths.isEmpty()) {
       return ExitCode.GOOD;
     }
@@ -75,63 +80,15 @@ public final class RmCommand extends FileCommand {
         Progress progress = Progress.start("rm", in.terminal())) {
       Tasks tasks = new Tasks(PARALLEL, sentence -> progress.say("ashlar rm: " + sentence));
       Removal removal = new Removal(connection.files(), tasks, progress);
-      removal.requireAllRemovable(paths, in.has("r"));
-      if (in.has("snapshot")) {
-        keepInSnapshots(in, connection.fs(), paths, progress);
+      Map<String, MasterReply.Resolved> found = removal.requireAllRemovable(paths, in.has("r"));
+      if (in.has("snapshot") || (in.has("r") && !in.has("no-snapshot"))) {
+        new RemovalSafeguard(in, connection.fs(), progress).protect(found);
       }
       for (String path : paths) {
-        tasks.guard(path, () -> removal.operand(path, in.has("r"), in.has("f")));
+        tasks.guard(path, () -> removal.operand(path, found.get(path), in.has("r"), in.has("f")));
       }
       tasks.join();
       return tasks.failures() == 0 ? ExitCode.GOOD : ExitCode.FAILED;
-    }
-  }
-
-  /**
-   * Takes one snapshot of each parent directory. The removal reports the paths that it cannot take.
-   */
-  private static void keepInSnapshots(
-      Invocation in, AshlarFileSystem fs, List<String> operands, Progress progress)
-      throws IOException {
-    Map<Long, SafetySnapshot> byParent = new HashMap<>();
-    List<String> commands = new ArrayList<>();
-    for (String operand : operands) {
-      String path = Paths.normalize(operand);
-      MasterReply.Resolved found = Calls.orNull(() -> fs.resolve(path, false), ErrorCode.NOT_FOUND);
-      if (found == null
-          || path.equals("/")
-          || Paths.name(path).equals("..")
-          || (found.attr().isDirectory() && !in.has("r"))) {
-        continue;
-      }
-      SafetySnapshot snapshot = byParent.get(found.parent());
-      if (snapshot == null) {
-        try {
-          snapshot = SafetySnapshot.take(fs, found.parent(), Paths.parent(path), "rm");
-        } catch (AshlarException e) {
-          for (SafetySnapshot taken :
-              Retry.isOutage(e) ? List.<SafetySnapshot>of() : byParent.values()) {
-            taken.remove();
-          }
-          throw new FailedException(
-              "Nothing was removed, because %s cannot get a snapshot: %s. Without --snapshot, rm removes for good"
-                  .formatted(Paths.parent(path), Program.explain(e)),
-              e);
-        }
-        byParent.put(found.parent(), snapshot);
-      }
-      commands.add(snapshot.undoCommand(in, found.name()));
-    }
-    if (!commands.isEmpty()) {
-      progress.say(
-          "ashlar rm: a safety snapshot keeps the files for up to a week. To undo the removal:");
-      commands.forEach(command -> progress.say("  " + command));
-      SafetySnapshot ofRoot = byParent.get(Attr.ROOT);
-      if (ofRoot != null) {
-        progress.say(
-            "It also keeps what is overwritten elsewhere, such as in volumes. To free that sooner:");
-        progress.say("  ashlar snapshot rm " + ofRoot.operand());
-      }
     }
   }
 
@@ -152,8 +109,12 @@ public final class RmCommand extends FileCommand {
 
     /**
      * Checks all operands before removing any. {@link #operand} reports paths that do not resolve.
+     *
+     * @return the objects that the other operands name now
      */
-    void requireAllRemovable(List<String> operands, boolean recursive) throws IOException {
+    Map<String, MasterReply.Resolved> requireAllRemovable(List<String> operands, boolean recursive)
+        throws IOException {
+      Map<String, MasterReply.Resolved> found = new LinkedHashMap<>();
       List<Long> trees = new ArrayList<>();
       for (String operand : operands) {
         MasterReply.Resolved r;
@@ -166,6 +127,7 @@ public final class RmCommand extends FileCommand {
           continue;
         }
         if (r.attr().inode() != Attr.ROOT) {
+          found.put(operand, r);
           files.protectVolumes(r.parent(), r.name());
           if (recursive && r.attr().isDirectory()) {
             trees.add(r.attr().inode());
@@ -179,9 +141,15 @@ public final class RmCommand extends FileCommand {
       } catch (AshlarException e) {
         throw new AshlarException(e.code(), e.getMessage() + ". Nothing was removed", e);
       }
+      return found;
     }
 
-    void operand(String operand, boolean recursive, boolean force) throws IOException {
+    /**
+     * @param first the object that the operand named when the command began, if any
+     */
+    void operand(
+        String operand, MasterReply.@Nullable Resolved first, boolean recursive, boolean force)
+        throws IOException {
       String path = Paths.normalize(operand);
       if (path.equals("/")) {
         throw new FailedException(
@@ -197,12 +165,15 @@ public final class RmCommand extends FileCommand {
       if (r == null) {
         return;
       }
+      if (first == null || first.attr().inode() != r.attr().inode()) {
+        throw new FailedException(path + " was created after this command began, so it stays");
+      }
       files.protectVolumes(r.parent(), r.name());
       if (!r.attr().isDirectory()) {
         if (operand.endsWith("/")) {
           throw new FailedException(path + " is not a directory");
         }
-        remove(r.parent(), r.name(), false);
+        remove(r.parent(), new MasterReply.Entry(r.name(), r.attr()));
       } else if (recursive) {
         try (Closeable _ = this) {
           run(this::open, r.parent(), path, new MasterReply.Entry(r.name(), r.attr()));
@@ -265,24 +236,22 @@ public final class RmCommand extends FileCommand {
     }
 
     @Override
-    protected void unlink(long parent, String path, String name) throws IOException {
-      tasks.start(path, () -> remove(parent, name, false));
+    protected void unlink(long parent, String path, MasterReply.Entry file) throws IOException {
+      tasks.start(path, () -> remove(parent, file));
     }
 
     @Override
-    protected void rmdir(long parent, String path, String name) throws IOException {
+    protected void rmdir(long parent, String path, MasterReply.Entry directory) throws IOException {
       tasks.join();
       // After a failure below, "not empty" for every ancestor would add no information.
       if (!tasks.stopped() && tasks.failures() == earlierFailures.element()) {
-        remove(parent, name, true);
+        remove(parent, directory);
       }
     }
 
     /** An entry that another client has already removed is not an error. */
-    private void remove(long parent, String name, boolean directory) throws IOException {
-      Calls.Action<AshlarException> removal =
-          directory ? () -> files.rmdir(parent, name) : () -> files.unlink(parent, name);
-      if (Calls.unlessMissing(parent, removal)) {
+    private void remove(long parent, MasterReply.Entry entry) throws IOException {
+      if (files.remove(parent, entry.name(), entry.attr())) {
         progress.file();
       }
     }

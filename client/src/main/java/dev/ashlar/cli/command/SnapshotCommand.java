@@ -14,13 +14,16 @@ import dev.ashlar.cli.internal.ScheduleText;
 import dev.ashlar.cli.internal.Times;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.SnapshotOperand;
+import dev.ashlar.cli.transfer.UserRestore;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.SnapshotDiff;
 import dev.ashlar.replication.internal.DirectoryRecall;
@@ -31,6 +34,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.apache.commons.cli.Option;
 import org.jspecify.annotations.Nullable;
@@ -282,23 +286,32 @@ public final class SnapshotCommand extends ActionCommand {
             ? List.of()
             : namesBelow(snapshot.path(), CommandOptions.remote(in.operands().getLast()));
     try (Connection connection = Connection.open(in)) {
-      Restorer.restore(
-          connection.fs(),
-          RealWorld.INSTANCE,
-          snapshot.get(connection.fs()),
-          part,
+      AshlarFileSystem fs = connection.fs();
+      Consumer<TreeReply.Snapshot> onSafety =
           safety -> {
             in.terminal()
                 .out()
                 .println(
                     "Restoring. If this is interrupted, run it again. The previous state is kept in "
-                        + in.terminal().printable(snapshot.path())
+                        + Terminal.harmless(safety.path())
                         + "@"
                         + safety.name()
                         + ".");
             in.terminal().out().flush();
-          },
-          notice -> in.terminal().out().println(Terminal.harmless(notice) + "."));
+          };
+      Credentials credentials = fs.credentials();
+      Caller user = credentials == null ? null : Caller.of(credentials.identity());
+      if (user != null && user.uid() != 0) {
+        new UserRestore(in, fs, user, snapshot.get(fs)).run(part, onSafety);
+      } else {
+        Restorer.restore(
+            fs,
+            RealWorld.INSTANCE,
+            snapshot.get(fs),
+            part,
+            onSafety,
+            notice -> in.terminal().out().println(Terminal.harmless(notice) + "."));
+      }
       in.terminal().out().println("The restore is complete.");
     }
   }

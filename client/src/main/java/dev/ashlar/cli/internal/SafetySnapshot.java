@@ -1,57 +1,56 @@
 package dev.ashlar.cli.internal;
 
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.SnapshotNames;
-import dev.ashlar.protocol.internal.Calls;
-import dev.ashlar.protocol.internal.CommandChannel;
+import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.text.ShellWords;
-import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.internal.Subtrees;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A snapshot that lets a user undo a command that deletes much. The masters remove it after a week,
- * or when its space is needed.
+ * A snapshot that lets a user undo a command that deletes. The masters remove it after a week, or
+ * when its space is needed.
  *
- * @param path that of its directory
+ * @param path its directory, as the user has named it
  */
-public record SafetySnapshot(AshlarFileSystem fs, long directory, String path, String name) {
-  /** Takes the snapshot {@code before-COMMAND-TIME}. */
+public record SafetySnapshot(AshlarFileSystem fs, String path, TreeReply.Snapshot snapshot) {
+  /**
+   * Takes the snapshot {@code before-COMMAND-TIME}.
+   *
+   * @see Snapshots#createSafetySnapshot
+   */
   public static SafetySnapshot take(
-      AshlarFileSystem fs, long directory, String path, String command) throws AshlarException {
-    CommandChannel channel = fs.commandChannel(FeatureLevel.SAFETY_SNAPSHOTS, "A safety snapshot");
-    List<String> taken = new ArrayList<>();
-    while (true) {
-      String name =
-          SnapshotNames.unused("before-" + command + "-", RealWorld.INSTANCE.wallMs(), taken);
-      try {
-        var _ =
-            channel.submit(
-                new TreeCommand.CreateSafetySnapshot(
-                    directory, name, RealWorld.INSTANCE.secure().nextLong()),
-                TreeReply.SnapshotPage.class);
-        return new SafetySnapshot(fs, directory, path, name);
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.EXISTS) {
-          throw e;
-        }
-        taken.add(name);
-      }
+      AshlarFileSystem fs, long directory, String path, String command, long entries, long bytes)
+      throws AshlarException {
+    return new SafetySnapshot(
+        fs,
+        path,
+        fs.snapshots().createSafetySnapshot(directory, "before-" + command + "-", entries, bytes));
+  }
+
+  /** Throws unless a failure of {@link #take} would recur. A later run then gets its snapshot. */
+  public static void requireLasting(AshlarException failure) throws AshlarException {
+    if (Retry.isOutage(failure) || failure.code() == ErrorCode.RETRY) {
+      throw new AshlarException(
+          ErrorCode.UNAVAILABLE,
+          "The safety snapshot failed: "
+              + Program.explain(failure)
+              + ". Try again, or add --no-snapshot",
+          failure);
     }
   }
 
   /** DIR@NAME. */
   public String operand() {
-    return path + "@" + name;
+    return path + "@" + snapshot.name();
   }
 
   /**
@@ -61,10 +60,19 @@ public record SafetySnapshot(AshlarFileSystem fs, long directory, String path, S
    * @param entry the name to restore; empty for the whole directory
    */
   public String undoCommand(Invocation in, String entry) {
-    List<String> words = new ArrayList<>(List.of("ashlar", "snapshot", "restore", operand()));
-    if (!entry.isEmpty()) {
-      words.add(Subtrees.child(path, entry));
-    }
+    return entry.isEmpty()
+        ? command(in, "restore", operand())
+        : command(in, "restore", operand(), Subtrees.child(path, entry));
+  }
+
+  /** The shell command that frees the space of the snapshot. */
+  public String removeCommand(Invocation in) {
+    return command(in, "rm", operand());
+  }
+
+  private static String command(Invocation in, String... arguments) {
+    List<String> words = new ArrayList<>(List.of("ashlar", "snapshot"));
+    words.addAll(List.of(arguments));
     for (String option : List.of(Connection.OPTION, CredentialsOption.NAME)) {
       if (in.has(option)) {
         words.addAll(List.of("--" + option, in.text(option, "")));
@@ -73,12 +81,21 @@ public record SafetySnapshot(AshlarFileSystem fs, long directory, String path, S
     return ShellWords.join(words);
   }
 
+  /** Keeps it from giving way until the hold is closed. */
+  public Snapshots.Hold hold() throws AshlarException {
+    return fs.snapshots().holdWhileOpen(snapshot.directory(), snapshot.name());
+  }
+
   /** False once it has given way. */
   public boolean exists() throws AshlarException {
-    return Calls.attempt(() -> fs.snapshots().get(directory, name), ErrorCode.NOT_FOUND);
+    return fs.snapshots().listWithSafetySnapshots(snapshot.directory()).stream()
+        .anyMatch(listed -> listed.id() == snapshot.id());
   }
 
   public void remove() throws AshlarException {
-    var _ = Calls.attempt(() -> fs.snapshots().delete(directory, name), ErrorCode.NOT_FOUND);
+    var _ =
+        fs.guard()
+            .snapshot(snapshot)
+            .attempt(() -> fs.snapshots().delete(snapshot.directory(), snapshot.name()));
   }
 }

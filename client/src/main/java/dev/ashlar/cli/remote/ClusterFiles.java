@@ -10,6 +10,7 @@ import dev.ashlar.client.BucketView;
 import dev.ashlar.client.CommitOptions;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.Guard;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.ProgressListener;
@@ -145,6 +146,12 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   @Override
   public Attr mkdir(long parent, String name, int mode) throws AshlarException {
     return fs.mkdir(parent, name, mode);
+  }
+
+  @Override
+  public void whileNamed(long parent, String name, long inode, Guard.Action<AshlarException> steps)
+      throws AshlarException {
+    fs.guard().named(parent, name, inode).run(steps);
   }
 
   @Override

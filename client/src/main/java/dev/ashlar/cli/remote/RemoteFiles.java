@@ -4,10 +4,13 @@ import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.Guard;
 import dev.ashlar.client.ProgressListener;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
@@ -90,6 +93,31 @@ public interface RemoteFiles extends RemoteNames {
   default void requireRemovable(List<Long> directories) throws AshlarException {}
 
   Attr mkdir(long parent, String name, int mode) throws AshlarException;
+
+  /** Makes changes only while a name still refers to an inode. See {@link Guard}. */
+  default void whileNamed(long parent, String name, long inode, Guard.Action<AshlarException> steps)
+      throws AshlarException {
+    steps.run();
+  }
+
+  /**
+   * Removes an entry that was listed, unless it is gone. Fails if another object has its name now.
+   *
+   * @return whether this call has removed it
+   */
+  default boolean remove(long parent, String name, Attr listed) throws AshlarException {
+    Guard.Action<AshlarException> removal =
+        listed.isDirectory() ? () -> rmdir(parent, name) : () -> unlink(parent, name);
+    try {
+      return Calls.unlessMissing(parent, () -> whileNamed(parent, name, listed.inode(), removal));
+    } catch (AshlarException e) {
+      if (e.reason() != ErrorReason.TARGET_CHANGED
+          || Calls.attempt(() -> lookup(parent, name), ErrorCode.NOT_FOUND)) {
+        throw e;
+      }
+      return false;
+    }
+  }
 
   void unlink(long parent, String name) throws AshlarException;
 

@@ -34,7 +34,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** The side of {@code ashlar sync} that is in the cluster. */
-final class ClusterSyncTree implements SyncTree {
+sealed class ClusterSyncTree implements SyncTree permits UserRestore.Tree {
   /** A download through a mount may still be writing a temporary file that is younger. */
   private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
 
@@ -120,7 +120,7 @@ final class ClusterSyncTree implements SyncTree {
     files.setattr(directory.attr().inode(), AttrChange.NONE.mode(directory.attr().mode() | 0700));
   }
 
-  private Place claim(Node parent, String name, @Nullable Attr old) throws IOException {
+  final Place claim(Node parent, String name, @Nullable Attr old) throws IOException {
     Place place = new Place(parent.attr().inode(), name, Subtrees.child(parent.path(), name), old);
     files.protectVolumes(place.parent(), name);
     return place;
@@ -140,10 +140,16 @@ final class ClusterSyncTree implements SyncTree {
       put.file(file, stat, place, true, attributes);
       return;
     }
+    symlink(source, parent, place, LocalPaths.text(Files.readSymbolicLink(file)), attributes);
+  }
+
+  final void symlink(
+      Node source, Node parent, Place place, String target, FileAttributes attributes)
+      throws IOException {
     long modifiedNs = source.attr().modifiedNs();
-    Attr link = tree.symlink(place, LocalPaths.text(Files.readSymbolicLink(file)), modifiedNs);
+    Attr link = tree.symlink(place, target, modifiedNs);
     if (!attributes.matches(link)) {
-      update(parent.child(name, link), attributes, modifiedNs);
+      update(parent.child(place.name(), link), attributes, modifiedNs);
     }
   }
 
@@ -190,15 +196,6 @@ final class ClusterSyncTree implements SyncTree {
       return;
     }
     files.protectVolumes(item.parent(), item.name());
-    var _ =
-        Calls.attempt(
-            () -> {
-              if (item.attr().isDirectory()) {
-                files.rmdir(item.parent(), item.name());
-              } else {
-                files.unlink(item.parent(), item.name());
-              }
-            },
-            ErrorCode.NOT_FOUND);
+    var _ = files.remove(item.parent(), item.name(), item.attr());
   }
 }

@@ -89,8 +89,9 @@ public final class SyncCommand extends DescribedCommand {
         A file is copied if its size or its modification time differs. Links, holes, modes, times, ACLs, user.*
         attributes and your groups are preserved, and owners for root. An interrupted run continues where it stopped.
         A file that vanishes is no error, and one that is being written fails alone. After other errors, nothing is deleted.
-        A run that deletes or replaces more than a tenth of a directory in the cluster first takes a safety snapshot,
-        and prints the command that undoes it. On a terminal, it asks before it deletes most of its destination.
+        A run that deletes in the cluster, or replaces more than a tenth of a directory there, first takes a safety
+        snapshot, and prints the command that undoes it. If there can be none, as in a local directory, a run that would
+        destroy most of its destination needs --yes. On a terminal, it asks instead.
         """,
         "ashlar sync photos :/backup/photos --delete --exclude '*.tmp'",
         "ashlar sync :/backup/photos restored");
@@ -122,8 +123,10 @@ public final class SyncCommand extends DescribedCommand {
                 "max-delete",
                 "N",
                 "fail, and delete nothing, if more than N entries would be deleted"))
-        .addOption(CommandOptions.flag("no-snapshot", "take no safety snapshot"))
-        .addOption("y", "yes", false, "do not ask before deleting most of the destination")
+        .addOption(
+            CommandOptions.flag(
+                "no-snapshot", "take no safety snapshot, so that the space is freed at once"))
+        .addOption("y", "yes", false, "go on even if most of the destination is lost for good")
         .addOption("n", "dry-run", false, "list the changes, and make none")
         .addOption("v", "verbose", false, "list the changes")
         .addOption(
@@ -217,9 +220,14 @@ public final class SyncCommand extends DescribedCommand {
           new Sync(new SyncRun(from, to, settings, tasks, progress, counts, safeguard))
               .run(ends.source, ends.parent, ends.name, ends.old);
         }
-      }
-      if (!tasks.stopped()) {
-        Objects.requireNonNull(safeguard).check();
+        if (tasks.lackedSpace()) {
+          Objects.requireNonNull(safeguard).adviseOnSpace();
+        }
+        var _ = tasks.require(Objects.requireNonNull(safeguard)::check);
+      } finally {
+        if (safeguard != null) {
+          safeguard.close();
+        }
       }
       summary =
           new Summary(

@@ -2,6 +2,7 @@ package dev.ashlar.cli.transfer;
 
 import dev.ashlar.cli.Program;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import java.io.IOException;
@@ -25,6 +26,7 @@ public final class Tasks {
   private final AtomicLong failures = new AtomicLong();
   private final AtomicBoolean stopped = new AtomicBoolean();
   private final AtomicBoolean pathLimitReported = new AtomicBoolean();
+  private volatile boolean lackedSpace;
 
   /** One unit of work, such as copying a file. */
   @FunctionalInterface
@@ -83,10 +85,26 @@ public final class Tasks {
     return false;
   }
 
+  /** Like {@link #guard}, but a failure stops the command. Runs nothing once it has stopped. */
+  public boolean require(Task condition) {
+    if (!stopped() && !guard("", condition)) {
+      stopped.set(true);
+    }
+    return !stopped();
+  }
+
+  /** Whether a write has found no space in the cluster. */
+  public boolean lackedSpace() {
+    return lackedSpace;
+  }
+
   /** Records and reports a failure. */
   public void failed(String label, Throwable failure) {
     Throwable e = Program.unwrap(failure);
     failures.incrementAndGet();
+    if (e instanceof AshlarException known && known.code() == ErrorCode.NO_SPACE) {
+      lackedSpace = true;
+    }
     if (e instanceof PathTooLongException) {
       if (!pathLimitReported.getAndSet(true)) {
         errors.accept(Program.explain(e));

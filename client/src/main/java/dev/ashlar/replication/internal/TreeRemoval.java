@@ -44,10 +44,10 @@ public abstract class TreeRemoval implements Subtrees.Visitor, Closeable {
   }
 
   /** May return before the file is gone. */
-  protected abstract void unlink(long parent, String path, String name) throws IOException;
+  protected abstract void unlink(long parent, String path, Entry file) throws IOException;
 
   /** Must take effect after all earlier calls. */
-  protected abstract void rmdir(long parent, String path, String name) throws IOException;
+  protected abstract void rmdir(long parent, String path, Entry directory) throws IOException;
 
   public final void run(Subtrees.Lister lister, long parent, String path, Entry top)
       throws IOException {
@@ -62,7 +62,7 @@ public abstract class TreeRemoval implements Subtrees.Visitor, Closeable {
       return false;
     }
     if (!entry.attr().isDirectory()) {
-      unlink(parent, path, entry.name());
+      unlink(parent, path, entry);
       return false;
     }
     if (lock == null && entry.name().equals(ObjectVersion.DIRECTORY)) {
@@ -85,7 +85,7 @@ public abstract class TreeRemoval implements Subtrees.Visitor, Closeable {
   public void leave(long parent, String path, Entry directory) throws IOException {
     open.removeLast();
     if (!moved.remove(directory.attr().inode())) {
-      rmdir(parent, path, directory.name());
+      rmdir(parent, path, directory);
     }
   }
 

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.SafetyLimits;
 import dev.ashlar.master.state.tree.SafetySnapshots;
 import java.time.Duration;
 import java.util.HashMap;
@@ -120,12 +121,21 @@ public final class SafetySnapshotExpiry {
 
   /**
    * Chooses the oldest snapshot that keeps at least the average amount of data, because the removal
-   * of a small one would not end the shortage. Snapshots whose data is not counted yet go last.
+   * of a small one would not end the shortage. Snapshots whose data is not counted yet go last. The
+   * snapshots of routine jobs go first, if they keep more than a tenth of the data.
    */
-  private static SafetySnapshots.Row chooseVictim(Tables t, List<SafetySnapshots.Row> rows) {
-    long average =
-        Math.ceilDiv(rows.stream().mapToLong(row -> heldBytes(t, row)).sum(), rows.size());
+  private static SafetySnapshots.Row chooseVictim(Tables t, List<SafetySnapshots.Row> listed) {
+    List<SafetySnapshots.Row> all =
+        listed.stream().filter(row -> SnapshotRow.byId(t, row.id()) != null).toList();
+    List<SafetySnapshots.Row> routine = new SafetyLimits(t).routine(all);
+    List<SafetySnapshots.Row> rows =
+        heldBytes(t, routine) > heldBytes(t, all) / 10 ? routine : listed;
+    long average = Math.ceilDiv(heldBytes(t, rows), rows.size());
     return rows.stream().filter(row -> heldBytes(t, row) >= average).findFirst().orElseThrow();
+  }
+
+  private static long heldBytes(Tables t, List<SafetySnapshots.Row> rows) {
+    return rows.stream().mapToLong(row -> heldBytes(t, row)).sum();
   }
 
   private static long heldBytes(Tables t, SafetySnapshots.Row row) {

@@ -11,6 +11,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.SafetyDetails;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.Attr;
@@ -168,7 +169,8 @@ final class ObjectListing {
         limit = Math.min(4 * limit, SCAN_ROWS)) {
       List<Tables.Found<EntryRow>> rows = t.page(EntryRow.class, table, position, limit);
       for (Tables.Found<EntryRow> row : rows) {
-        if (versioned && startsWith(row.key(), reserved)) {
+        if ((versioned && startsWith(row.key(), reserved))
+            || SafetyDetails.isPrivate(t, row.row().inode())) {
           continue;
         }
         byte[] key = concat(base, Arrays.copyOfRange(row.key(), table.length, row.key().length));
@@ -216,7 +218,9 @@ final class ObjectListing {
         steps++;
         // Scan instead of looking up, because a lookup would also find the hidden .snapshots.
         for (Tables.Found<EntryRow> row : t.page(EntryRow.class, key, key, 1)) {
-          if (row.key().length == key.length && row.row().type() == FileType.DIRECTORY) {
+          if (row.key().length == key.length
+              && row.row().type() == FileType.DIRECTORY
+              && !SafetyDetails.isPrivate(t, row.row().inode())) {
             waiting.push(new Child(concat(concat(base, name), new byte[] {'/'}), row.row()));
           }
         }

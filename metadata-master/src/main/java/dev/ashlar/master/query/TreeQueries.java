@@ -242,7 +242,12 @@ public final class TreeQueries {
   }
 
   private TreeReply.Locations locate(TreeRequest.LocateFiles m) {
-    requireWholeTree(m.directory());
+    boolean onlyTop =
+        Arrays.stream(m.inodes())
+            .allMatch(id -> SnapshotIds.inode(id) == SnapshotIds.inode(m.directory()));
+    if (!onlyTop || m.inodes().length == 0 || !mayRead(m.directory())) {
+      requireWholeTree(m.directory());
+    }
     Subtree tree = subtree(t, m.directory());
     List<TreeReply.Located> found = new ArrayList<>();
     int examined = 0;

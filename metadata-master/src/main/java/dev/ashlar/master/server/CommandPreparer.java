@@ -42,21 +42,15 @@ record CommandPreparer(
     }
     if (command instanceof TreeCommand.CreateSafetySnapshot
         && !Authorizer.isDecided(submit, metadata)) {
-      requireRoomForSafetySnapshot(restricted != null);
+      requireRoomForSafetySnapshot();
     }
     return withFreshChunks(withLockRules(command, restricted != null), restricted != null);
   }
 
   /** One that would give way at once must not be promised. */
-  private void requireRoomForSafetySnapshot(boolean restricted) {
+  private void requireRoomForSafetySnapshot() {
     if (leader.isShortOfSpace(metadata.topology())) {
       throw new Refusal(ErrorCode.TOO_LARGE, "The cluster is too full to keep deleted data");
-    }
-    if (restricted
-        && metadata.read(t -> SafetySnapshots.all(t).size()) >= SafetySnapshots.MAX_IN_ALL / 2) {
-      throw new Refusal(
-          ErrorCode.TOO_LARGE,
-          "The cluster keeps its remaining safety snapshots for credentials without limits");
     }
   }
 

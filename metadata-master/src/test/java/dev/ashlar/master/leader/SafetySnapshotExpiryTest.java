@@ -42,7 +42,7 @@ class SafetySnapshotExpiryTest {
     metadata.proposeAndWait(new ContentLogCommand.CountUsage());
     submit(new Command.OpenSession("test"));
     for (String name : List.of("first", "second", "third")) {
-      submit(new TreeCommand.CreateSafetySnapshot(Attr.ROOT, name, 1));
+      submit(new TreeCommand.CreateSafetySnapshot(Attr.ROOT, name, 1, 0, 0, 0));
     }
     nowMs = metadata.read(t -> SnapshotRow.newestBefore(t, Long.MAX_VALUE).createdNs()) / 1_000_000;
   }
@@ -118,5 +118,17 @@ class SafetySnapshotExpiryTest {
     assertTrue(expiry.canFreeSpace(false));
     expiry.run(() -> false);
     assertEquals(List.of("first", "third"), left());
+  }
+
+  @Test
+  void shortageTakesFromARoutineJobBeforeAMistake() throws AshlarException {
+    submit(new TreeCommand.CreateSafetySnapshot(Attr.ROOT, "slip", 1, 0, 30, 1 << 30));
+    for (int i = 0; i < 4; i++) {
+      submit(new TreeCommand.CreateSafetySnapshot(Attr.ROOT, "run" + i, 1, 0, 1, 1 << 28));
+      retain(4 + i, 1 << 28);
+    }
+    retain(3, 1 << 30);
+    expiry.run(() -> true);
+    assertEquals(List.of("Removed the safety snapshot /@run0, because space is short"), events);
   }
 }

@@ -4,26 +4,47 @@ import static dev.ashlar.master.state.StateFixture.done;
 import static dev.ashlar.master.state.StateFixture.refused;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.query.ObjectQueries;
+import dev.ashlar.master.state.access.Permissions;
 import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.table.Subtree;
+import dev.ashlar.master.state.tree.SafetyLimits;
 import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.security.IdentityRole;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Safety snapshots are in nobody's way, unless a user has chosen to keep one. */
 class SafetySnapshotsTest {
+  private static final Caller ALICE = new Caller("alice", 1000, 100, "/", "");
+  private static final Caller BOB = new Caller("bob", 1001, 100, "/", "");
+
   private final ExtentWorld x = new ExtentWorld(new MemoryStore());
   private final StateFixture w = x.w;
   private final long home;
@@ -35,7 +56,8 @@ class SafetySnapshotsTest {
 
   private long take(long directory, String name) {
     return x.ask(
-            TreeReply.SnapshotPage.class, new TreeCommand.CreateSafetySnapshot(directory, name, 1))
+            TreeReply.SnapshotPage.class,
+            new TreeCommand.CreateSafetySnapshot(directory, name, 1, 0, 0, 0))
         .snapshots()
         .getFirst()
         .id();
@@ -79,39 +101,161 @@ class SafetySnapshotsTest {
     refused(ErrorCode.NOT_EMPTY, w.ask(new Command.Rmdir(Attr.ROOT, "home")));
   }
 
-  @Test
-  void frequentJobDoesNotDisplaceTheOneThatKeepsData() {
-    long slip = take(home, "slip");
-    var _ =
-        w.apply(
-            new ContentLogCommand.RetainFiles(
-                List.of(
-                    new ContentLogCommand.Retained(
-                        99, true, 0, new long[] {slip}, new long[] {1 << 20}))));
-    for (int i = 0; i < 30; i++) {
-      var _ = take(home, "run" + i);
+  private long run(long directory, long entries, long bytes) {
+    w.nowNs += 60_000_000_000L;
+    var command =
+        new TreeCommand.CreateSafetySnapshot(directory, "run" + w.nowNs, 1, 0, entries, bytes);
+    return x.ask(TreeReply.SnapshotPage.class, command).snapshots().getFirst().id();
+  }
+
+  private int count() {
+    return w.tables(t -> SafetySnapshots.all(t).size());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0, 1000000, 30, 300", "1, 1000, 30, 1000", "100, 1000000, 3, 50", "5, 100, 0, 9000"})
+  void routineJobDoesNotDisplaceAMistake(
+      long entries, long bytes, long slipEntries, long slipBytes) {
+    long slip = 0;
+    for (int i = 0; i < 200; i++) {
+      long newest = run(home, entries, bytes + i);
+      slip = i == 10 ? run(home, slipEntries, slipBytes) : slip;
+      assertTrue(exists(newest));
     }
     assertTrue(exists(slip));
-    assertEquals(
-        SafetySnapshots.MAX_PER_DIRECTORY,
-        w.<Integer>tables(t -> SnapshotRow.idsOf(t, home).size()));
+    assertEquals(SafetyLimits.MAX_PER_TAKER_AND_DIRECTORY, count());
   }
 
   @Test
-  void jobThatReplacesMoreDoesNotDisplaceASmallerSlip() {
-    long slip = 0;
-    for (int i = 0; i < 30; i++) {
-      long id = take(home, "run" + i);
-      slip = i == 10 ? id : slip;
-      long bytes = i == 10 ? 1 << 20 : (1 << 30) + i * 50_000_000L;
-      var _ =
-          w.apply(
-              new ContentLogCommand.RetainFiles(
-                  List.of(
-                      new ContentLogCommand.Retained(
-                          100 + i, true, 0, new long[] {id}, new long[] {bytes}))));
+  void mistakeThatResemblesTheJobKeepsASnapshotFromShortlyBefore() {
+    for (int i = 0; i < 640; i++) {
+      var _ = run(home, 5, 100);
+    }
+    List<Long> minutes =
+        w.tables(t ->
+            SafetySnapshots.all(t).stream()
+                .map(row -> SafetySnapshots.snapshot(t, row).createdNs() / 60_000_000_000L)
+                .toList());
+    assertEquals(639, minutes.getLast() - minutes.getFirst());
+    for (int i = 1; i < minutes.size(); i++) {
+      assertTrue(minutes.get(i) - minutes.get(i - 1) <= 24, minutes::toString);
+    }
+  }
+
+  @Test
+  void jobInEverOtherDirectoriesStaysWithinTheLimitOfTheCluster() {
+    long slip = run(home, 3_000, 1 << 30);
+    for (int i = 0; i < SafetySnapshots.MAX_IN_ALL + 10; i++) {
+      var _ = run(w.mkdir(home, "job" + i), 2, 100);
     }
     assertTrue(exists(slip));
+    assertEquals(SafetySnapshots.MAX_IN_ALL, count());
+  }
+
+  @Test
+  void unusualRunsAreRefusedAtTheLimitRatherThanDisplaced() {
+    for (int i = 0; i < SafetyLimits.MAX_PER_TAKER_AND_DIRECTORY; i++) {
+      var _ = run(home, 1L << 2 * (i % 8), 1L << 2 * (i / 8));
+    }
+    refused(
+        ErrorCode.TOO_LARGE, w.ask(new TreeCommand.CreateSafetySnapshot(home, "more", 1, 0, 1, 1)));
+  }
+
+  private Message as(Caller caller, Command command) {
+    w.session = caller.uid();
+    w.identify(caller.uid(), caller, IdentityRole.CLIENT);
+    var _ = w.ask(new Command.OpenSession("host"));
+    Message reply = w.ask(command);
+    w.session = StateFixture.CLIENT;
+    return reply;
+  }
+
+  private boolean mayRead(Caller caller, long inode) {
+    return w.tables(t -> new Permissions(t, caller).mayRead(inode));
+  }
+
+  private long sharedDirectory() {
+    return StateFixture.attr(w.ask(new Command.Mkdir(home, "shared", 0777, 0, 0))).inode();
+  }
+
+  @Test
+  void everyWriterTakesOneThatNoOtherUserReadsOrRemoves() throws IOException {
+    long shared = sharedDirectory();
+    long file = w.touch(shared, "secret");
+    refused(
+        ErrorCode.PERMISSION,
+        as(ALICE, new TreeCommand.CreateSafetySnapshot(home, "s", 1, 0, 1, 1)));
+    var page =
+        (TreeReply.SnapshotPage)
+            as(ALICE, new TreeCommand.CreateSafetySnapshot(shared, "s", 1, BOB.uid(), 1, 1));
+    long frozen = SnapshotIds.of(SnapshotIds.slot(page.snapshots().getFirst().root()), file);
+    assertTrue(mayRead(BOB, file) && mayRead(ALICE, frozen));
+    assertFalse(mayRead(BOB, frozen));
+    refused(ErrorCode.PERMISSION, as(BOB, new TreeCommand.DeleteSnapshot(shared, "s")));
+    refused(ErrorCode.PERMISSION, as(ALICE, new TreeCommand.HoldSnapshot(shared, "s", "me", "")));
+    for (int i = 0; i < 70; i++) {
+      var _ = as(BOB, new TreeCommand.CreateSafetySnapshot(shared, "b" + i, 1, 0, 1, 1));
+    }
+    done(as(ALICE, new TreeCommand.DeleteSnapshot(shared, "s")));
+
+    String record = System.getProperty("ashlar.recordSafety");
+    if (record != null) {
+      var _ = run(Attr.ROOT, 1, 1);
+      RecordedLog.write(Path.of(record), new MetadataState(), w.log);
+    }
+  }
+
+  @Test
+  void recordedLogReplays() throws Exception {
+    try (MemoryStore store = new MemoryStore();
+        WriteTxn txn = store.write()) {
+      RecordedLog.replay("8-safety", new MetadataState(), txn);
+    }
+  }
+
+  @Test
+  void oneOfLevel7BecomesPrivateAndStaysSoUnderAHold() {
+    try (StateFixture old = new StateFixture(new MemoryStore(), "rs-2-1", 7).withGroup()) {
+      var page =
+          (TreeReply.SnapshotPage)
+              old.ask(new TreeCommand.CreateSafetySnapshot(Attr.ROOT, "s", 1, 0, 0, 0));
+      long root = page.snapshots().getFirst().root();
+      Supplier<Boolean> open = () -> old.tables(t -> new Permissions(t, BOB).mayRead(root));
+      assertTrue(open.get());
+      old.raiseLevel(FeatureLevel.LATEST);
+      assertFalse(open.get());
+      done(old.ask(new TreeCommand.HoldSnapshot(Attr.ROOT, "s", "me", "")));
+      assertFalse(open.get());
+    }
+  }
+
+  @Test
+  void s3SeesOnlyOrdinarySnapshots() {
+    w.touch(home, "key");
+    var _ = take(home, "safety");
+    x.ask(TreeReply.SnapshotPage.class, new TreeCommand.CreateSnapshot(home, "plain", 1, false, 0));
+    for (String prefix : List.of(".snapshots/", ".snapshots/safety/")) {
+      var list = new ObjectRequest.ListObjects(home, prefix, "", new byte[0], 10);
+      var page = (ObjectReply.Page) w.tables(t -> new ObjectQueries(t).answer(list));
+      assertEquals(
+          prefix.contains("safety") ? List.of() : List.of(".snapshots/plain/key"),
+          page.items().stream().map(ObjectReply.Item::key).toList());
+    }
+    var find = new ObjectRequest.Find("/", "home", ".snapshots/safety/key", List.of(), 0);
+    assertNull(((ObjectReply.Found) w.tables(t -> new ObjectQueries(t).answer(find))).object());
+  }
+
+  @Test
+  void oneOfTheRootKeepsNoVolumes() {
+    long volume = w.touch(w.mkdir(Attr.ROOT, ".volumes"), "db");
+    long file = w.touch(home, "file");
+    long id = take(Attr.ROOT, "s");
+    assertEquals(
+        List.of(true, false),
+        w.tables(t -> {
+          Subtree tree = t.subtree(SnapshotRow.byId(t, id), Attr.ROOT);
+          return List.of(tree.contains(file), tree.contains(volume));
+        }));
   }
 
   @Test
@@ -132,11 +276,11 @@ class SafetySnapshotsTest {
   void storedFormsKeepTheirMeaning() {
     HexFormat hex = HexFormat.of();
     assertEquals(
-        List.of("020204", "de2f0402017304", "df2f03020204"),
+        List.of("020204", "de2f070201730406080a", "df2f03020204"),
         List.of(
             hex.formatHex(RecordCodec.encode(new SafetySnapshots.Row(1, 2))),
             hex.formatHex(
-                RecordCodec.encodeTagged(new TreeCommand.CreateSafetySnapshot(1, "s", 2))),
+                RecordCodec.encodeTagged(new TreeCommand.CreateSafetySnapshot(1, "s", 2, 3, 4, 5))),
             hex.formatHex(
                 RecordCodec.encodeTagged(
                     new ContentLogCommand.DropSafetySnapshots(new long[] {1, 2})))));

@@ -128,7 +128,7 @@ class NightlySyncTest extends SyncFixture {
       run("sync DIR/source :REMOTE/backup --one-file-system");
       assertEquals("", run("ls REMOTE/backup/cluster"));
       run("sync :REMOTE/backup DIR/source --delete"); // its source is an empty directory
-      run("sync :REMOTE/backup/data DIR/source --delete"); // the mount point has no source
+      run("sync --yes :REMOTE/backup/data DIR/source --delete"); // the mount point has no source
       assertEquals("backup\nother\n", run("ls REMOTE"));
     } finally {
       sh("umount -cfl $PWD/source/cluster");
@@ -262,7 +262,7 @@ class NightlySyncTest extends SyncFixture {
           "set -f; rsync -a --modify-window=-1 source/ expected"
               + options.toString().replace("DIR", dir.toString()));
       run("sync DIR/source :REMOTE" + options);
-      run("sync :REMOTE DIR/actual --delete");
+      run("sync --yes :REMOTE DIR/actual --delete");
       String contents =
           "; find . -mindepth 1 -printf '%P %y %m %l\\n' | sort; find . -type f -exec cksum {} + | sort";
       assertEquals(sh("cd expected" + contents), sh("cd actual" + contents), context);

@@ -97,10 +97,9 @@ class SyncSlipTest extends SyncFixture {
   }
 
   @Test
-  void smallRunDryRunAndOptionTakeNoSnapshot() throws IOException {
+  void smallUpdateDryRunAndOptionTakeNoSnapshot() throws IOException {
     storeDocuments();
-    sh(
-        "rm source/documents/11; echo changed >>source/documents/12; mkdir source/new; touch source/new/{1..50}");
+    sh("echo changed >>source/documents/12; mkdir source/new; touch source/new/{1..50}");
     assertFalse(run("sync DIR/source :REMOTE --delete").contains("snapshot"));
     sh("echo 1 >source/documents/13; echo documents/13 >list");
     run("sync DIR/source :REMOTE --files-from DIR/list");
@@ -141,10 +140,69 @@ class SyncSlipTest extends SyncFixture {
   }
 
   @Test
-  void removalWithTheOptionCanBeUndone() {
+  void recursiveRemovalCanBeUndone() throws IOException {
     storeDocuments();
-    undo(run("rm -r --snapshot REMOTE/documents"));
-    run("rm -r REMOTE"); // the restore has left no ordinary snapshot
+    assertEquals("", run("rm -r --no-snapshot REMOTE/top"));
+    assertEquals(0, safetySnapshots());
+    run("sync DIR/source :REMOTE");
+    undo(run("rm -r REMOTE/documents"));
+    run("volume create slip 1m");
+    String output = run("rm -r REMOTE"); // the restore has left no ordinary snapshot
+    run("fsck");
+    undo(output);
+    run("volume info slip");
+  }
+
+  @Test
+  void smallestDeletionCanBeUndoneWithTheModeOfItsDirectory() {
+    storeDocuments();
+    sh("chmod 751 source; cp -a source fewer; rm fewer/documents/11; chmod 700 fewer");
+    run("sync DIR/source :REMOTE");
+    undo(run("sync DIR/fewer :REMOTE --delete"));
+    assertEquals("751\n", sh("stat -c %a actual"));
+  }
+
+  @Test
+  void scriptCannotDestroyMostOfALocalDirectory() {
+    storeDocuments();
+    sh("cp -a source expected; cp -r source other; touch -d 2001-01-01 other/documents/*");
+    run("sync DIR/photos :REMOTE/photos");
+    run("sync DIR/other :REMOTE/older");
+    sh("touch -d tomorrow other/documents/*");
+    run("sync DIR/other :REMOTE/newer");
+    for (String slip : List.of("photos --delete", "photos --delete-before", "older", "newer")) {
+      CommandRun refused = attempt("sync :REMOTE/" + slip + " DIR/source");
+      assertEquals(1, refused.exit(), slip);
+      assertTrue(refused.err().contains("--yes"), refused::err);
+      assertSameTrees("expected", "source");
+    }
+    String early = "JAVA_TOOL_OPTIONS=-Dashlar.sync.backlog=3 " + program("sync");
+    sh("! " + early + " :" + remote + "/older source");
+    assertTrue(
+        Integer.parseInt(sh("find source -type f -newermt 2002-01-01 | wc -l").strip()) > 20);
+
+    run("sync :REMOTE/photos DIR/source --delete --yes");
+    sh("echo dog >photos/cat; touch -d tomorrow photos/cat");
+    run("sync DIR/photos :REMOTE/photos");
+    run("sync :REMOTE/photos DIR/source"); // an ordinary update
+    assertSameTrees("photos", "source");
+  }
+
+  @Test
+  void pausedCommandSparesTheNewOwnerOfAName() throws IOException {
+    for (String command : List.of("rm -r REMOTE/top", "sync DIR/empty :REMOTE --delete")) {
+      sh("mkdir -p empty; touch source/top");
+      run("sync DIR/source :REMOTE");
+      afterOperation =
+          operation -> {
+            if (operation.equals("CreateSafetySnapshot")) {
+              afterOperation = _ -> {};
+              run("put - REMOTE/top");
+            }
+          };
+      assertEquals(1, attempt(command).exit(), command);
+      assertEquals(1, fs.resolve(remote + "/top").attr().size());
+    }
   }
 
   @Test
@@ -164,12 +222,12 @@ class SyncSlipTest extends SyncFixture {
     undo(sh(ask.formatted("y", "photos :" + remote)));
     run("sync DIR/empty REMOTE/empty");
     String swapped = sh("set +e; " + ask.formatted("n", ":" + remote + "/empty source"));
-    assertTrue(swapped.contains("cannot be undone"), swapped);
+    assertTrue(swapped.contains("cannot be undone") && swapped.endsWith("exit 1\n"), swapped);
     assertSameTrees("expected", "source");
   }
 
   @Test
-  void credentialsThatCannotTakeSnapshotsAreToldSo() throws IOException {
+  void userUndoesTheSlipsThatOthersCannotRead() throws IOException {
     storeDocuments();
     try (InProcessCluster secure =
         new InProcessCluster(Files.createDirectory(dir.resolve("secure")), 1, 3).empty()) {
@@ -188,14 +246,33 @@ class SyncSlipTest extends SyncFixture {
                   PeerIdentity.of("anna", IdentityRole.CLIENT).withUser(1000, 1000));
       run("chmod 777 /" + admin);
       run("sync DIR/source :/anna" + user);
-      assertTrue(
-          attempt("rm -r --snapshot /anna/documents" + user).err().contains("Nothing was removed"));
-      String output = run("sync DIR/photos :/anna --delete -v --json" + user);
-      assertTrue(
-          output.indexOf("cannot be undone") >= 0
-              && output.indexOf("cannot be undone") < output.indexOf("delete /"),
-          output);
-
+      String other =
+          " --cluster "
+              + secure.address()
+              + " --credentials "
+              + secure.issueDirectory(
+                  PeerIdentity.of("bob", IdentityRole.CLIENT).withUser(1001, 1000));
+      sh(
+          "cp -a source rotten; cd rotten/documents; for i in *; do echo xx >$i; touch -r ../../source/documents/$i $i; done");
+      sh("ln -s 11 source/documents/symbolic; chmod 444 source/documents/12");
+      run("sync DIR/source :/anna" + user);
+      for (String slip :
+          List.of(
+              "rm -r /anna/documents",
+              "sync DIR/photos :/anna --delete",
+              "sync DIR/rotten :/anna --checksum")) {
+        String output = run(slip + user);
+        String file =
+            output.replaceFirst(
+                "(?s).*restore /anna@([\\w-]+).*", "/anna/.snapshots/$1/documents/11");
+        assertEquals("11\n", run("cat " + file + user));
+        assertTrue(attempt("cat " + file + other).err().contains("permission denied"));
+        restore(output);
+        run("sync :/anna DIR/actual --delete --checksum --yes" + user);
+        assertEquals("", sh("diff -r --no-dereference source actual"));
+        assertEquals("444 1\n644 2\n", sh("stat -c '%a %h' actual/documents/{12,link}"));
+      }
+      run("sync DIR/photos :/anna --delete" + user);
       Matcher command = UNDO.matcher(run("sync DIR/empty :/anna --delete" + admin));
       assertTrue(command.find());
       run(command.group(1));
@@ -204,7 +281,7 @@ class SyncSlipTest extends SyncFixture {
   }
 
   @Test
-  void safetySnapshotGivesWayToTheRunThatNeedsItsSpace() throws IOException {
+  void safetySnapshotGivesWayToItsOwnRunOnlyWithYes() throws IOException {
     try (InProcessCluster small =
         new InProcessCluster(Files.createDirectory(dir.resolve("small")), 1, 3).empty()) {
       small.diskBytes(96 << 20);
@@ -218,9 +295,17 @@ class SyncSlipTest extends SyncFixture {
           "mkdir other; for i in {1..16}; do head -c %d /dev/urandom >source/$i; ln source/$i other/new$i; done"
               .formatted(each));
       run("sync DIR/source :/data --parallel 1 --cluster " + small.address());
-      String output =
-          run("sync DIR/other :/data --delete-before --parallel 1 --cluster " + small.address());
+      String options = " --parallel 1 --cluster " + small.address();
+      String output = run("sync DIR/other :/data --delete-before --yes" + options);
       assertTrue(output.contains("can no longer be undone"), output);
+
+      CommandRun stopped = attempt("sync DIR/source :/data --delete-before" + options);
+      assertEquals(1, stopped.exit(), stopped::err);
+      assertTrue(stopped.err().contains("ashlar snapshot rm /data@"), stopped::err);
+      CommandRun refused = attempt("rm -r /data --cluster " + small.address());
+      assertTrue(refused.err().contains("Nothing was removed"), refused::err);
+      restore(stopped.err());
+      assertEquals(16, run("ls /data --cluster " + small.address()).split("new", -1).length - 1);
     }
   }
 

@@ -34,7 +34,7 @@ class SyncTest extends SyncFixture {
               + " || "
               + rsync); // it reads a default ACL from a file that a directory replaces
       for (String line :
-          List.of("sync DIR/source :REMOTE" + options, "sync :REMOTE DIR/actual --delete")) {
+          List.of("sync DIR/source :REMOTE" + options, "sync :REMOTE DIR/actual --delete --yes")) {
         if (step % 4 == 0) {
           int changes = 1 + random.nextInt(8);
           kill(
@@ -254,7 +254,7 @@ class SyncTest extends SyncFixture {
     for (String line :
         List.of("put - REMOTE/f", "put DIR/small/f REMOTE", "put -r DIR/large/. REMOTE")) {
       run(line);
-      run("sync :REMOTE DIR/source");
+      run("sync --yes :REMOTE DIR/source");
       assertEquals(before, sh(attributes), line);
     }
     run("rm REMOTE/f");

@@ -22,13 +22,19 @@ final class Backlog {
   private final Deque<Step> steps = new ArrayDeque<>();
   private final Tasks tasks;
   private final Safeguard safeguard;
+  private final Impact impact;
   private boolean released;
+
+  /** Whether changes have begun, although the comparison goes on. */
+  private boolean isEarly;
+
   private long firstStepNs;
 
   /**
    * @param released whether nothing has to wait, as in a dry run
    */
-  Backlog(Tasks tasks, Safeguard safeguard, boolean released) {
+  Backlog(Tasks tasks, Safeguard safeguard, Impact impact, boolean released) {
+    this.impact = impact;
     this.tasks = tasks;
     this.safeguard = safeguard;
     this.released = released;
@@ -41,7 +47,9 @@ final class Backlog {
   /** Runs a change now or later. The label starts its error message. */
   void add(String label, Tasks.Task task) {
     if (released) {
-      tasks.guard(label, task);
+      if (!isEarly || tasks.require(() -> safeguard.beforeFurtherChange(impact))) {
+        tasks.guard(label, task);
+      }
       return;
     }
     if (steps.isEmpty()) {
@@ -58,14 +66,16 @@ final class Backlog {
         && !tasks.stopped()
         && (steps.size() >= MAX_STEPS
             || RealWorld.INSTANCE.nanoTime() - firstStepNs > MAX_DELAY.toNanos())
-        && tasks.guard("", safeguard::beforeUnknownChanges)) {
+        && tasks.require(() -> safeguard.beforeUnknownChanges(impact))) {
       release();
+      isEarly = true;
     }
   }
 
   /** Runs the changes that have waited, and lets later ones run at once. */
   void release() {
     released = true;
+    isEarly = false;
     while (!steps.isEmpty() && !tasks.stopped()) {
       Step step = steps.removeFirst();
       tasks.guard(step.label, step.task);

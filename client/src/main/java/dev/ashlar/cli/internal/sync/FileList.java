@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  * its path ends with a slash.
  */
 public final class FileList {
-  static final FileList EVERYTHING = new FileList(Extent.TREE);
+  public static final FileList EVERYTHING = new FileList(Extent.TREE);
   static final FileList NOTHING = new FileList(Extent.ITSELF);
 
   private enum Extent {

@@ -77,7 +77,7 @@ final class FileSync {
     Node old = pair.old;
     if (!run.settings.copies()) {
       if (old != null && !(hasSameSize(source, old) && isSameTime(source, old))) {
-        run.impact.addReplaced(old.attr()); // by the next pass
+        run.impact.addReplaced(old, source.attr()); // by the next pass
       }
       return;
     }
@@ -94,7 +94,7 @@ final class FileSync {
       names.add(pair);
       if (names.size() > 1) {
         if (old != null && !isLinked(names.getFirst(), pair)) {
-          run.impact.addReplaced(old.attr());
+          run.impact.addReplaced(old, source.attr());
         }
         return;
       }
@@ -119,7 +119,10 @@ final class FileSync {
             || (old != null
                 && run.to.mayRoundTimes()
                 && ModificationTimes.isClamped(source.attr(), old.attr()));
-    if (old == null || !hasSameSize(source, old) || !(byContent || isSameTime(source, old))) {
+    if (old == null
+        || !hasSameSize(source, old)
+        || run.from.isOtherVersion(source, old)
+        || !(byContent || isSameTime(source, old))) {
       schedule(new Judged(pair, Verdict.COPY, outcome));
     } else if (byContent || run.settings.mayDiffer(source, old)) {
       scheduleJudged();
@@ -198,7 +201,7 @@ final class FileSync {
       return;
     }
     if (old != null && file.verdict == Verdict.COPY) {
-      run.impact.addReplaced(old.attr());
+      run.impact.addReplaced(old, pair.source.attr());
     }
     run.backlog.add(
         pair.source.path(),

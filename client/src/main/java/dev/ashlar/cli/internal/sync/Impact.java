@@ -14,6 +14,9 @@ import java.util.List;
 final class Impact {
   private static final int EXAMPLES = 10;
 
+  /** Updating fewer files, such as a nightly dump, is the ordinary use of a sync. */
+  private static final int MANY_UPDATES = 10;
+
   /** A number of entries, and the length of the files among them. */
   record Amount(long entries, long bytes) {
     static final Amount NONE = new Amount(0, 0);
@@ -52,12 +55,20 @@ final class Impact {
   private Amount deleted = Amount.NONE;
   private Amount replaced = Amount.NONE;
 
+  /** The replaced entries whose source is not a newer version of them. */
+  private Amount reverted = Amount.NONE;
+
   void addPresent(Attr entry) {
     present = present.plus(entry);
   }
 
-  void addReplaced(Attr entry) {
-    replaced = replaced.plus(entry);
+  void addReplaced(Node entry, Attr source) {
+    Attr old = entry.attr();
+    replaced = replaced.plus(old);
+    if (source.type() != old.type() || source.modifiedNs() <= old.modifiedNs()) {
+      reverted = reverted.plus(old);
+    }
+    addExample(entry);
   }
 
   /**
@@ -65,7 +76,13 @@ final class Impact {
    */
   void addDeleted(Node entry, boolean isTop) {
     deleted = deleted.plus(entry.attr());
-    if (isTop && examples.size() < EXAMPLES) {
+    if (isTop) {
+      addExample(entry);
+    }
+  }
+
+  private void addExample(Node entry) {
+    if (examples.size() < EXAMPLES) {
       examples.add(entry.path() + (entry.attr().isDirectory() ? "/" : ""));
     }
   }
@@ -83,7 +100,13 @@ final class Impact {
     return replaced;
   }
 
-  /** The first few of the deleted files and trees. */
+  /** The deletions and the replacements, except for a few updates to newer versions. */
+  Amount destroyed(Amount deletions) {
+    long updates = replaced.entries - reverted.entries;
+    return deletions.plus(reverted).plus(new Amount(updates < MANY_UPDATES ? 0 : updates, 0));
+  }
+
+  /** The first few of the deleted or replaced files and trees. */
   List<String> examples() {
     return examples;
   }

@@ -9,20 +9,22 @@ import dev.ashlar.cli.internal.SafetySnapshot;
 import dev.ashlar.cli.internal.sync.Impact.Amount;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
-import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes a slip reversible. It takes a safety snapshot before a sync deletes or replaces more than a
- * tenth of a directory in the cluster, and asks a person before it deletes more than half of any
- * destination. For one thread.
+ * Makes a slip reversible, or prevents it. For one thread.
+ *
+ * <p>It takes a safety snapshot before a sync deletes anything in the cluster, or replaces more
+ * than a tenth of a directory. If none can be taken, a run that would destroy most of its
+ * destination needs a confirmation. A person is also asked before most of a directory is deleted.
  */
-public final class Safeguard {
+public final class Safeguard implements AutoCloseable {
   /**
    * What a run changes.
    *
@@ -36,12 +38,16 @@ public final class Safeguard {
   private final Progress progress;
   private final Scope scope;
   private @Nullable SafetySnapshot snapshot;
+  private Snapshots.@Nullable Hold hold;
 
   /** Why no snapshot could be taken. */
   private @Nullable AshlarException obstacle;
 
   /** Whether the user has been told of the snapshot, or of its absence. */
   private boolean announced;
+
+  /** The destination before the first pass, as far as it is known. */
+  private Amount whole = Amount.NONE;
 
   private boolean hasBegun;
   private boolean confirmed;
@@ -50,51 +56,93 @@ public final class Safeguard {
     this.in = in;
     this.progress = progress;
     this.scope = scope;
+    confirmed = in.has("yes");
+  }
+
+  /** For a run whose caller has taken a snapshot already. */
+  public static Safeguard idle(Invocation in, Progress progress, Scope scope) {
+    Safeguard idle = new Safeguard(in, progress, scope);
+    idle.announced = true;
+    idle.confirmed = true;
+    return idle;
   }
 
   /** Whether the changes have to wait for the {@link #review}. */
   boolean needsImpactFirst() {
-    return wantsSnapshot() || mayAsk();
+    return scope.fs == null ? !confirmed : (wantsSnapshot() && !isEmpty()) || mayAsk();
+  }
+
+  private boolean isEmpty() {
+    return scope.directory.attr().size() == 0;
   }
 
   private boolean wantsSnapshot() {
-    return scope.fs != null && !in.has("no-snapshot") && scope.directory.attr().size() > 0;
+    return scope.fs != null && !in.has("no-snapshot");
   }
 
   private boolean mayAsk() {
-    return !confirmed && !in.has("yes") && Confirmation.isPossible(in.terminal());
+    return !confirmed && Confirmation.isPossible(in.terminal());
+  }
+
+  /** Whether the run cannot be undone, although the user has not chosen that. */
+  private boolean isUnprotected() {
+    return scope.fs == null || obstacle != null;
   }
 
   /**
    * Call it if changes begin before the comparison has ended. The review keeps or removes the
    * snapshot.
    */
-  void beforeUnknownChanges() throws AshlarException {
-    takeSnapshot();
+  void beforeUnknownChanges(Impact soFar) throws IOException {
+    takeSnapshot(soFar.deleted(), soFar.deleted().plus(soFar.replaced()));
+    beforeFurtherChange(soFar);
     hasBegun = true;
+  }
+
+  /** Stops a run that has begun early, before it destroys most of what it has seen so far. */
+  void beforeFurtherChange(Impact soFar) throws IOException {
+    if (!confirmed && destroysMost(soFar, Amount.NONE, soFar.present().atLeast(whole))) {
+      review(soFar, false);
+    }
+  }
+
+  private boolean destroysMost(Impact impact, Amount deleted, Amount all) {
+    return isUnprotected() && scope.entry.isEmpty() && impact.destroyed(deleted).exceeds(all, 2);
   }
 
   /**
    * Call it at the end of each comparison.
    *
    * @param deletes false if it is known that nothing will be deleted
-   * @throws FailedException if a person has declined
+   * @throws FailedException if the run needs a confirmation, and has none
    */
   void review(Impact impact, boolean deletes) throws IOException {
     Amount deleted = deletes ? impact.deleted() : Amount.NONE;
-    // A local destination cannot be protected, so only its deletions are worth a warning.
-    Amount lost = scope.fs == null ? deleted : deleted.plus(impact.replaced());
-    Amount whole =
-        lost.exceeds(impact.present(), 10) ? impact.present().atLeast(usage()) : impact.present();
-    if (lost.exceeds(whole, 10)) {
-      protect(
-          (lost.equals(deleted) ? "deletes " : "deletes or replaces ")
-              + lost.describeAsPartOf(whole));
+    Amount lost = deleted.plus(impact.replaced());
+    whole = whole.atLeast(impact.present());
+    if (deleted.entries() > 0 || lost.exceeds(whole, 10)) {
+      whole = whole.atLeast(usage());
+    }
+    String effect =
+        "%s %s in %s"
+            .formatted(
+                lost.equals(deleted) ? "deletes" : "deletes or replaces",
+                lost.describeAsPartOf(whole),
+                scope.directory.path());
+    if (deleted.entries() > 0 || lost.exceeds(whole, 10)) {
+      takeSnapshot(deleted, lost);
     } else if (!announced) {
       discard();
     }
-    if (deleted.exceeds(whole, 2) && mayAsk()) {
-      ask(impact, whole);
+    boolean destroysMost = destroysMost(impact, deleted, whole);
+    if (destroysMost && !confirmed && !mayAsk()) {
+      throw new FailedException(
+          "This run %s. %s, so %s. Check both directories with --dry-run, and add --yes if they are right"
+              .formatted(effect, whyUnprotected(), outcome()));
+    }
+    announce(effect, destroysMost || (scope.fs == null ? deleted : lost).exceeds(whole, 10));
+    if ((destroysMost || deleted.exceeds(whole, 2)) && mayAsk()) {
+      ask(impact, destroysMost ? lost : deleted);
     }
     hasBegun = true;
   }
@@ -111,51 +159,56 @@ public final class Safeguard {
     return totals == null ? Amount.NONE : new Amount(totals.inodes(), totals.bytes());
   }
 
-  private void takeSnapshot() throws AshlarException {
+  private void takeSnapshot(Amount deleted, Amount lost) throws AshlarException {
     AshlarFileSystem fs = scope.fs;
-    if (fs == null || in.has("no-snapshot") || announced || snapshot != null || obstacle != null) {
+    if (fs == null || !wantsSnapshot() || announced || snapshot != null || obstacle != null) {
       return;
     }
     try {
+      Node top = scope.directory;
       snapshot =
-          SafetySnapshot.take(fs, scope.directory.attr().inode(), scope.directory.path(), "sync");
+          SafetySnapshot.take(
+              fs, top.attr().inode(), top.path(), "sync", deleted.entries(), lost.bytes());
     } catch (AshlarException e) {
-      if (Retry.isOutage(e) || e.code() == ErrorCode.RETRY) { // a later run will get its snapshot
-        throw new AshlarException(
-            ErrorCode.UNAVAILABLE,
-            "The safety snapshot failed: "
-                + Program.explain(e)
-                + ". Try again, or add --no-snapshot",
-            e);
-      }
+      SafetySnapshot.requireLasting(e);
       obstacle = e;
+      return;
+    }
+    if (!in.has("yes")) { // the run's own writes must not displace it
+      hold = snapshot.hold();
     }
   }
 
-  private void protect(String effect) throws AshlarException {
-    if (announced || in.has("no-snapshot")) {
+  private void announce(String effect, boolean isLarge) {
+    SafetySnapshot taken = snapshot;
+    if (announced) {
       return;
     }
-    takeSnapshot();
-    announced = true;
-    String fact = "this run " + effect + " in " + scope.directory.path();
-    SafetySnapshot taken = snapshot;
     if (taken != null) {
-      progress.say("ashlar sync: " + fact + ".");
+      announced = true;
+      progress.say("ashlar sync: this run " + effect + ".");
       progress.say(
           "A safety snapshot keeps the state before for up to a week. To return all of it to that state:");
       progress.say("  " + taken.undoCommand(in, scope.entry));
-    } else {
-      progress.warn(
-          fact
-              + ". That cannot be undone, because "
-              + (obstacle == null
-                  ? "a local directory has no snapshots"
-                  : "no snapshot can be taken: " + Program.explain(obstacle)));
+    } else if (obstacle != null || (scope.fs == null && isLarge)) {
+      announced = true;
+      progress.warn("this run " + effect + ". " + whyUnprotected());
     }
   }
 
+  private String whyUnprotected() {
+    return "That cannot be undone, because "
+        + (obstacle == null
+            ? "a local directory has no snapshots"
+            : "no snapshot can be taken (" + Program.explain(obstacle) + ")");
+  }
+
+  private String outcome() {
+    return hasBegun ? "it has stopped" : "nothing was changed";
+  }
+
   private void discard() throws AshlarException {
+    close();
     SafetySnapshot taken = snapshot;
     if (taken != null) {
       taken.remove();
@@ -163,36 +216,55 @@ public final class Safeguard {
     }
   }
 
-  private void ask(Impact impact, Amount whole) throws IOException {
+  private void ask(Impact impact, Amount lost) throws IOException {
     progress.say(
-        "%s gets the contents of %s, and loses everything else: %s. This includes:"
-            .formatted(
-                scope.directory.path(), scope.source, impact.deleted().describeAsPartOf(whole)));
+        "%s gets the contents of %s, and loses %s. This includes:"
+            .formatted(scope.directory.path(), scope.source, lost.describeAsPartOf(whole)));
     impact.examples().forEach(path -> progress.say("  " + path));
     progress.say("--dry-run lists all changes.");
-    confirmed = progress.whilePaused(() -> Confirmation.ask(in.terminal(), "Delete them?"));
+    confirmed = progress.whilePaused(() -> Confirmation.ask(in.terminal(), "Go on?"));
     if (!confirmed) {
       if (!hasBegun) {
         discard();
       }
-      throw new FailedException("Not confirmed: nothing was " + (hasBegun ? "deleted" : "changed"));
+      throw new FailedException("Not confirmed: " + outcome());
     }
   }
 
-  /** Says so if the run's own writes have made the snapshot give way. */
-  public void check() throws AshlarException {
+  /** Notices a snapshot that has given way. Without --yes, the run then fails. */
+  public void check() throws IOException {
     SafetySnapshot taken = snapshot;
     if (taken != null && !taken.exists()) {
       snapshot = null;
-      progress.warn(
-          "this run can no longer be undone: "
-              + taken.operand()
-              + " was removed, probably because space is short");
+      String fact = "can no longer be undone, because " + taken.operand() + " was removed";
+      if (!in.has("yes")) {
+        throw new FailedException("This run " + fact + ": run it again");
+      }
+      progress.warn("this run " + fact + ", probably for lack of space");
+    }
+  }
+
+  /** Call it if the run has stopped for lack of space, which its snapshot may be keeping. */
+  public void adviseOnSpace() {
+    SafetySnapshot taken = snapshot;
+    if (taken != null && hold != null) {
+      progress.say(
+          "The safety snapshot keeps the old data. With --yes, it gives way to the run. To remove it now:");
+      progress.say("  " + taken.removeCommand(in));
     }
   }
 
   /** DIR@NAME, or null if the run has no safety snapshot. */
   public @Nullable String snapshot() {
     return snapshot == null ? null : snapshot.operand();
+  }
+
+  /** Lets the snapshot give way from now on. */
+  @Override
+  public void close() {
+    if (hold != null) {
+      hold.close();
+      hold = null;
+    }
   }
 }

@@ -242,7 +242,7 @@ public final class Sync {
       return;
     }
     if (old != null) {
-      run.impact.addReplaced(old.attr());
+      run.impact.addReplaced(old, source.attr());
     }
     if (!settings.copies()) {
       return;

@@ -65,7 +65,8 @@ public final class SyncRun {
     this.progress = progress;
     this.counts = counts;
     this.safeguard = safeguard;
-    backlog = new Backlog(tasks, safeguard, settings.dryRun() || !safeguard.needsImpactFirst());
+    backlog =
+        new Backlog(tasks, safeguard, impact, settings.dryRun() || !safeguard.needsImpactFirst());
   }
 
   /** Whether an error may have kept something of the source from arriving. */

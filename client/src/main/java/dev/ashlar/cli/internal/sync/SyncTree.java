@@ -45,6 +45,11 @@ public interface SyncTree {
     return false;
   }
 
+  /** Whether a file of this tree is known to differ from its copy, whatever their times are. */
+  default boolean isOtherVersion(Node file, Node copy) {
+    return false;
+  }
+
   /** Is equal for the hard links of one file. */
   Object identity(Node file) throws IOException;
 

@@ -31,10 +31,17 @@ public sealed interface TreeCommand extends Command.Extension {
 
   /**
    * Creates a snapshot that expires by itself, gives way when space is short, and goes with its
-   * directory. Needs feature level 7. Answered like {@link CreateSnapshot}.
+   * directory. Needs feature level 7. Answered like {@link CreateSnapshot}. The fields after the
+   * guid count from level 8.
+   *
+   * @param uid its owner, who alone can read it, apart from the superuser
+   * @param deletedEntries the number of entries that the sender is about to delete
+   * @param lostBytes the length of the files that it is about to delete or replace
    */
   @Tag(6110)
-  record CreateSafetySnapshot(long directory, String name, long guid) implements TreeCommand {
+  record CreateSafetySnapshot(
+      long directory, String name, long guid, int uid, long deletedEntries, long lostBytes)
+      implements TreeCommand {
     /**
      * The ordinary command with the same fields.
      *

@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
+import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.master.state.tree.StoreNames;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -217,7 +218,8 @@ public final class CommandGuard {
       }
       case TreeCommand.CreateSnapshot m -> manageTree(m);
       case TreeCommand.CreateLockedSnapshot m -> manageTree(m);
-      case TreeCommand.CreateSafetySnapshot m -> manageTree(m);
+      case TreeCommand.CreateSafetySnapshot m -> takeSafetySnapshot(m);
+      case TreeCommand.DeleteSnapshot m when ownsSafetySnapshot(m, m.name()) -> {}
       case TreeCommand.DeleteSnapshot m -> manageTree(m);
       case TreeCommand.LockSnapshot m -> {
         allowOnly(caller.uid() == 0, m);
@@ -231,6 +233,7 @@ public final class CommandGuard {
       case TreeCommand.HoldSnapshotForSend m when m.name().contains("@") ->
           volumeSnapshot(m, m.name())
               .ifPresent(file -> permissions.requireRead(file.attr().inode()));
+      case TreeCommand.HoldSnapshotForSend m when ownsSafetySnapshot(m, m.name()) -> {}
       case TreeCommand.HoldSnapshotForSend m -> permissions.requireWholeTree(m.directory());
       case TreeCommand.SetSchedule m -> manageTree(m);
       case TreeCommand.ConfigureSchedule m -> manageTree(m);
@@ -303,6 +306,20 @@ public final class CommandGuard {
   private void manageTree(TreeCommand m) {
     allowOnly(caller.uid() == 0, m);
     permissions.require(m.directory(), Mode.WRITE);
+  }
+
+  /** The owner of a read-only directory can make it writable. */
+  private void takeSafetySnapshot(TreeCommand m) {
+    if (!c.has(FeatureLevel.PRIVATE_SAFETY_SNAPSHOTS)) {
+      manageTree(m);
+    } else if (!permissions.owns(permissions.directory(m.directory()))) {
+      permissions.require(m.directory(), Mode.WRITE | Mode.SEARCH);
+    }
+  }
+
+  private boolean ownsSafetySnapshot(TreeCommand m, String name) {
+    return SafetySnapshots.isOwnedBy(c, m.directory(), name, caller.uid())
+        && permissions.allows(m.directory(), Mode.SEARCH);
   }
 
   private void manageSnapshot(TreeCommand m, String name) {

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.SafetyDetails;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -43,7 +44,8 @@ public record KeyPath(List<String> names, List<InodeRow> rows, boolean wantsDire
     for (String name : names) {
       Attr parent = rows.getLast().attr();
       EntryRow entry = parent.isDirectory() ? Inodes.entryIfValid(t, parent.inode(), name) : null;
-      if (entry == null) {
+      // A gateway ignores modes, so they do not close a safety snapshot to it.
+      if (entry == null || SafetyDetails.isPrivate(t, entry.inode())) {
         break;
       }
       rows.add(Inodes.existing(t, entry.inode()));

@@ -92,7 +92,7 @@ final class CopyOnWrite {
     SnapshotRow snapshot = newest();
     return snapshot == null || inode >= snapshot.nextInode() || !isCovered(inode, 0)
         ? null
-        : Tables.plain(new FrozenTxn(txn, snapshot.id())).inode(inode);
+        : Tables.plain(new FrozenTxn(txn, snapshot)).inode(inode);
   }
 
   private @Nullable SnapshotRow newest() {

@@ -3,6 +3,8 @@ package dev.ashlar.master.state.table;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.ReadTxn.Visitor;
+import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.message.Attr;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -18,19 +20,31 @@ import org.jspecify.annotations.Nullable;
 final class FrozenTxn implements ReadTxn {
   private static final int FIRST_PAGE = 4;
   private static final int MAX_PAGE = 1_024;
+  private static final byte[] VOLUMES =
+      Keys.Table.ENTRIES.key(Attr.ROOT, VolumeFiles.DIRECTORY.substring(1));
 
   private final ReadTxn live;
   private final Tables tables;
   private final long snapshot;
+  private final boolean omitsVolumes;
 
-  FrozenTxn(ReadTxn live, long snapshot) {
+  FrozenTxn(ReadTxn live, SnapshotRow row) {
     this.live = live;
-    this.snapshot = snapshot;
+    snapshot = row.id();
     tables = Tables.plain(live);
+    SafetyDetails safety = row.directory() == Attr.ROOT ? SafetyDetails.of(tables, row) : null;
+    omitsVolumes = safety != null && safety.omitsVolumes();
+  }
+
+  private boolean isOmitted(byte[] key) {
+    return omitsVolumes && Arrays.equals(key, VOLUMES);
   }
 
   @Override
   public byte @Nullable [] get(byte[] key) {
+    if (isOmitted(key)) {
+      return null;
+    }
     RowHistory.Saved saved =
         RowHistory.isKept(key) || RowHistory.isSetting(key)
             ? RowHistory.seenBy(tables, key, snapshot)
@@ -64,7 +78,7 @@ final class FrozenTxn implements ReadTxn {
       }
       next = saved.size() < limit ? complete : Keys.next(saved.getLast().key());
       for (Map.Entry<byte[], byte[]> row : rows.headMap(next).entrySet()) {
-        if (!visitor.visit(row.getKey(), row.getValue())) {
+        if (!isOmitted(row.getKey()) && !visitor.visit(row.getKey(), row.getValue())) {
           return;
         }
       }

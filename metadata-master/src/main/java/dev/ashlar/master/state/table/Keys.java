@@ -206,6 +206,8 @@ public final class Keys {
     SITE_JOBS(203),
     /** (directory, snapshot id) of the snapshots that expire by themselves. */
     SAFETY_SNAPSHOTS(204),
+    /** (snapshot id) of the snapshots that were taken as safety snapshots. */
+    SAFETY_DETAILS(205),
     /** (directory, volume name or nothing) of snapshot schedules. */
     SCHEDULES(129),
     /** (directory), to the totals of everything below it. */

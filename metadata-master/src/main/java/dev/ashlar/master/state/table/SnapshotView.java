@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
 final class SnapshotView implements ReadTxn {
   private static final byte[] LIST_KEY = Table.ENTRIES.key(0, SnapshotIds.DIRECTORY);
   private static final int LIST_MODE = 0555;
+  private static final int PRIVATE_MODE = 0700;
 
   private record Frozen(SnapshotRow snapshot, Subtree tree) {}
 
@@ -42,8 +43,7 @@ final class SnapshotView implements ReadTxn {
   Subtree subtree(@Nullable SnapshotRow snapshot, long top, ReadMeter meter) {
     return snapshot == null
         ? new Subtree(Tables.plain(live), top, 0, meter)
-        : new Subtree(
-            Tables.plain(new FrozenTxn(live, snapshot.id())), top, snapshot.slot(), meter);
+        : new Subtree(Tables.plain(new FrozenTxn(live, snapshot)), top, snapshot.slot(), meter);
   }
 
   List<RowHistory.Saved> saved(byte[] from, byte[] toExclusive, int limit) {
@@ -126,12 +126,12 @@ final class SnapshotView implements ReadTxn {
     return Encoding.encode(new InodeRow(attr, directory, SnapshotIds.DIRECTORY, ""));
   }
 
-  private static @Nullable InodeRow inode(Frozen frozen, long inode) {
+  private @Nullable InodeRow inode(Frozen frozen, long inode) {
     Subtree tree = frozen.tree;
     InodeRow row = tree.tables().inode(inode);
     if (row != null && inode == tree.top()) {
       return new InodeRow(
-          tree.shown(row.attr()),
+          top(frozen.snapshot, tree.shown(row.attr())),
           SnapshotIds.of(SnapshotIds.LIST_SLOT, inode),
           frozen.snapshot.name(),
           "");
@@ -140,6 +140,29 @@ final class SnapshotView implements ReadTxn {
     return row == null || name == null
         ? null
         : new InodeRow(tree.shown(row.attr()), tree.id(name.parent()), name.name(), row.target());
+  }
+
+  /**
+   * The top of a safety snapshot is closed to all but its owner. As that is shown in its mode, the
+   * kernel enforces it in a mount just as the masters do. The mode also disables any ACL.
+   */
+  private Attr top(SnapshotRow snapshot, Attr a) {
+    SafetyDetails safety = SafetyDetails.of(Tables.plain(live), snapshot);
+    return safety == null
+        ? a
+        : new Attr(
+            a.inode(),
+            a.type(),
+            PRIVATE_MODE,
+            safety.uid(),
+            a.gid(),
+            a.links(),
+            a.size(),
+            a.version(),
+            a.accessedNs(),
+            a.modifiedNs(),
+            a.changedNs(),
+            a.policy());
   }
 
   private static byte[] entry(long id, FileType type) {

@@ -5,12 +5,15 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.SafetyDetails;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.names.ScheduledNames;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
@@ -21,13 +24,14 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * The snapshots that let a user undo a large deletion. They must never be in the way: they count
- * against no limit of the others, {@link TreeRequest.ListSnapshots} leaves them out, and they go
- * with their directory. The leader removes them when they are old or their space is needed. A lock
- * or a named hold turns one into an ordinary snapshot.
+ * The snapshots that let a user undo a deletion. They must never be in the way: they count against
+ * no limit of the others, {@link TreeRequest.ListSnapshots} leaves them out, and they go with their
+ * directory. The leader removes them when they are old or their space is needed. A lock or a named
+ * hold turns one into an ordinary snapshot.
  */
 public record SafetySnapshots(Changes c) {
-  public static final int MAX_PER_DIRECTORY = 8;
+  public static final int MAX_PER_DIRECTORY = 256;
+  private static final int MAX_PER_DIRECTORY_AT_LEVEL_7 = 8;
   public static final int MAX_IN_ALL = 1_024;
   private static final Duration LIFETIME = Duration.ofDays(7);
 
@@ -77,6 +81,14 @@ public record SafetySnapshots(Changes c) {
             || !of(t, directory).stream().allMatch(row -> isRemovable(t, row)));
   }
 
+  /** Whether a name belongs to a safety snapshot that a user owns. */
+  public static boolean isOwnedBy(Tables t, long directory, String name, int uid) {
+    SnapshotRow snapshot = SnapshotRow.byName(t, directory, name);
+    SafetyDetails details =
+        snapshot != null && includes(t, snapshot) ? SafetyDetails.of(t, snapshot) : null;
+    return details != null && details.uid() == uid;
+  }
+
   /** A restore or a transfer holds the snapshot that it reads. */
   public static boolean isRemovable(Tables t, Row row) {
     SnapshotRow snapshot = snapshot(t, row);
@@ -92,15 +104,28 @@ public record SafetySnapshots(Changes c) {
     if (m.name().equals(ReceiveMarker.NAME) || m.name().startsWith(ScheduledNames.PREFIX)) {
       throw new Refusal(ErrorCode.INVALID, "The name " + m.name() + " is reserved");
     }
-    List<Row> earlier = of(c, m.directory());
-    long replaced = earlier.size() < MAX_PER_DIRECTORY ? 0 : mostOrdinary(earlier);
-    if (replaced == 0 && all(c).size() >= MAX_IN_ALL) {
-      throw new Refusal(
-          ErrorCode.TOO_LARGE,
-          "The cluster has "
-              + MAX_IN_ALL
-              + " safety snapshots: remove some with 'ashlar snapshot rm'");
+    if (!c.has(FeatureLevel.PRIVATE_SAFETY_SNAPSHOTS)) {
+      return createRow(m, displacedAtLevel7(m.directory()));
     }
+    Caller caller = c.caller();
+    String taker = caller != null && caller.isRestricted() ? caller.name() : "";
+    long displaced = new SafetyLimits(c).makeRoom(m.directory(), taker);
+    Message reply = createRow(m, 0);
+    if (reply instanceof TreeReply.SnapshotPage page) {
+      c.put(
+          SafetyDetails.key(page.snapshots().getFirst().id()),
+          new SafetyDetails(
+              caller == null || caller.uid() == 0 ? m.uid() : caller.uid(),
+              taker,
+              m.deletedEntries(),
+              m.lostBytes(),
+              m.directory() == Attr.ROOT));
+      drop(displaced);
+    }
+    return reply;
+  }
+
+  private Message createRow(TreeCommand.CreateSafetySnapshot m, long replaced) {
     Message reply = new SnapshotCommands(c).createBeyondLimits(m.snapshot(replaced));
     if (reply instanceof TreeReply.SnapshotPage page) {
       long id = page.snapshots().getFirst().id();
@@ -111,11 +136,21 @@ public record SafetySnapshots(Changes c) {
     return reply;
   }
 
-  /**
-   * Chooses the older of the two snapshots that keep the most similar amounts of data. The runs of
-   * a frequent job resemble each other, so they do not displace the snapshot of a slip, whether
-   * that is larger or smaller. The newest is left out, because its data may not be counted yet.
-   */
+  /** Replays the limits of feature level 7. Returns 0 if there is room. */
+  private long displacedAtLevel7(long directory) {
+    List<Row> earlier = of(c, directory);
+    long replaced = earlier.size() < MAX_PER_DIRECTORY_AT_LEVEL_7 ? 0 : mostOrdinary(earlier);
+    if (replaced == 0 && all(c).size() >= MAX_IN_ALL) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "The cluster has "
+              + MAX_IN_ALL
+              + " safety snapshots: remove some with 'ashlar snapshot rm'");
+    }
+    return replaced;
+  }
+
+  /** Chooses the older of the two snapshots that keep the most similar amounts of data. */
   private long mostOrdinary(List<Row> rows) {
     List<SnapshotRow> bySize =
         rows.subList(0, rows.size() - 1).stream()
@@ -158,6 +193,10 @@ public record SafetySnapshots(Changes c) {
     SnapshotRow snapshot = SnapshotRow.byName(c, target.directory(), target.name());
     if (snapshot != null && includes(c, snapshot)) {
       new SnapshotCommands(c).requireRoom(snapshot.directory());
+      SafetyDetails details = SafetyDetails.of(c, snapshot);
+      if (details != null) {
+        c.put(SafetyDetails.key(snapshot.id()), details); // one of level 7 has no row yet
+      }
       forget(snapshot);
     }
   }

@@ -12,10 +12,12 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.RowHistory;
+import dev.ashlar.master.state.table.SafetyDetails;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.message.ErrorReply;
@@ -213,6 +215,9 @@ public record SnapshotCommands(Changes c) {
         new SnapshotRow.Head(head.count() - 1, head.lastSlot(), head.heldBytes()));
     ReceiveFence.deleted(c, row);
     new SafetySnapshots(c).forget(row);
+    if (c.has(FeatureLevel.PRIVATE_SAFETY_SNAPSHOTS)) {
+      c.delete(SafetyDetails.key(row.id()));
+    }
     c.delete(row.key());
     c.delete(Table.SNAPSHOT_NAMES.key(row.directory(), row.name()));
     c.delete(Table.SNAPSHOT_SLOTS.key(row.slot()));
