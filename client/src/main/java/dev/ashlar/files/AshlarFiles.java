@@ -18,6 +18,7 @@ import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.replication.Trees;
 import dev.ashlar.replication.internal.QuotaLimits;
@@ -149,8 +150,9 @@ public final class AshlarFiles implements Closeable {
    * directory must exist. It keeps no attribute of a file that it replaces.
    *
    * @param options {@link FileOption#REPLACE} or {@link FileOption#ifUnchanged}; {@link
-   *     FileOption#mode} (0644 by default), {@link FileOption#owner}, {@link FileOption#modified},
-   *     {@link FileOption#policy} (the directory's by default) and {@link FileOption#xattr}
+   *     FileOption#mode} (by default 0644, less the umask and less the rights that a replaced file
+   *     does not give), {@link FileOption#owner}, {@link FileOption#modified}, {@link
+   *     FileOption#policy} (the directory's by default) and {@link FileOption#xattr}
    * @return the new file
    * @throws FileAlreadyExistsException if the name is taken and may not be replaced
    */
@@ -244,12 +246,15 @@ public final class AshlarFiles implements Closeable {
    * Creates a directory and its missing parents. An existing directory is no error, and stays as it
    * is.
    *
-   * @param options {@link FileOption#mode} for all that are created (0755 by default)
+   * @param options {@link FileOption#mode} for all that are created (by default 0755, less the
+   *     umask)
    * @return the directory
    */
   public FileStatus mkdirs(String path, FileOption... options) throws IOException {
     int mode =
-        GivenOptions.of("mkdirs", options, Kind.MODE).get(Kind.MODE, Integer.class).orElse(0755);
+        GivenOptions.of("mkdirs", options, Kind.MODE)
+            .get(Kind.MODE, Integer.class)
+            .orElse(Modes.masked(0755));
     Path directory = path(path);
     return new FileStatus(
         directory.toString(), session.call(directory, () -> session.client().mkdirs(path, mode)));

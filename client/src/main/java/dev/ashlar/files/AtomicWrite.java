@@ -1,13 +1,18 @@
 package dev.ashlar.files;
 
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.CommitOptions;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.client.StoredAcl;
 import dev.ashlar.files.FileOption.Kind;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
@@ -59,10 +64,15 @@ final class AtomicWrite extends OutputStream {
           ErrorCode.PERMISSION,
           "Credentials with a uid cannot choose the owner of a new file");
     }
-    StageOptions stage = stageOptions(options).withExpectedSize(size);
-    if (stage.replace()) {
+    boolean replace = options.has(Kind.REPLACE) || options.has(Kind.IF_UNCHANGED);
+    if (replace) {
       var _ = session.provider().changeableEntry(path);
     }
+    int mode = Modes.masked(StageOptions.DEFAULT.mode());
+    if (replace && !options.has(Kind.MODE)) {
+      mode = Modes.within(mode, session.call(path, () -> modeOfReplaced(session.client(), path)));
+    }
+    StageOptions stage = stageOptions(options, mode).withReplace(replace).withExpectedSize(size);
     try (FileWriter writer =
         session.callInterruptibly(path, () -> session.client().stage(path.toString(), stage))) {
       try (AtomicWrite out = new AtomicWrite(session, path, writer)) {
@@ -79,10 +89,19 @@ final class AtomicWrite extends OutputStream {
     }
   }
 
-  private static StageOptions stageOptions(GivenOptions options) {
+  private static int modeOfReplaced(AshlarFileSystem fs, Path path) throws AshlarException {
+    return Calls.orElse(
+        () -> StoredAcl.modeWithout(fs, fs.resolve(path.toString()).attr()),
+        0777,
+        ErrorCode.NOT_FOUND,
+        ErrorCode.NOT_DIRECTORY,
+        ErrorCode.INVALID,
+        ErrorCode.PERMISSION);
+  }
+
+  private static StageOptions stageOptions(GivenOptions options, int defaultMode) {
     return StageOptions.DEFAULT
-        .withReplace(options.has(Kind.REPLACE) || options.has(Kind.IF_UNCHANGED))
-        .withMode(options.get(Kind.MODE, Integer.class).orElse(0644))
+        .withMode(options.get(Kind.MODE, Integer.class).orElse(defaultMode))
         .withPolicy(options.get(Kind.POLICY, String.class).orElse(""))
         .withModified(options.get(Kind.MODIFIED, Long.class).orElse(StageOptions.NOW));
   }

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.internal.QuotaLimits;
@@ -22,13 +23,13 @@ import org.apache.commons.cli.Options;
 
 /** {@code ashlar mkdir}: creates directories. */
 public final class MkdirCommand extends FileCommand {
-  private static final int MODE = 0755;
+  private static final int MODE = Modes.masked(0755);
 
   public MkdirCommand() {
     super(
         "mkdir [-p] [--policy POLICY] REMOTE...",
         "create directories",
-        "",
+        "New directories get mode 0755, less the umask.",
         "ashlar mkdir -p /backup/2026/november",
         "ashlar mkdir --policy mirror-3 /small");
   }

@@ -5,7 +5,9 @@ import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.posix.Libc;
 import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import java.io.IOException;
@@ -50,6 +52,11 @@ final class LocalAttributes {
    */
   static void setMode(Path file, int mode) throws IOException {
     Files.setAttribute(file, "unix:mode", mode & 01777);
+  }
+
+  /** The mode for a copy in the cluster, which gets neither the file's ACL nor its owner. */
+  static int modeOfCopy(Path file, int mode) throws IOException {
+    return Modes.withoutAcl(mode, xattrs(file.toRealPath(), Acl.ACCESS::equals).get(Acl.ACCESS));
   }
 
   /** The attributes of any kind of file, without following a link. Times are clamped. */
@@ -115,12 +122,14 @@ final class LocalAttributes {
     if (!names.isEmpty() && (present.mode() & 0200) == 0) {
       setMode(file, present.mode() | 0200);
     }
+    int mode = hasOwner ? wanted.mode() : wanted.mode() & 01777;
     for (String name : names) {
       if (!Libc.changeXattr(file, name, wanted.xattrs().get(name))) {
         lost.accept("extended attributes or ACLs");
+        mode = name.equals(Acl.ACCESS) ? Modes.withoutAcl(mode, wanted.xattrs().get(name)) : mode;
       }
     }
-    Files.setAttribute(file, "unix:mode", hasOwner ? wanted.mode() : wanted.mode() & 01777);
+    Files.setAttribute(file, "unix:mode", hasGroup ? mode : Modes.withoutGroup(mode));
   }
 
   private static boolean setId(Path file, String attribute, int present, int wanted)

@@ -12,11 +12,13 @@ import dev.ashlar.client.OpenFile;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.client.StoredAcl;
 import dev.ashlar.client.nio.internal.ProviderAccess.Entry;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.nio.file.AtomicMoveNotSupportedException;
@@ -163,6 +165,10 @@ final class Namespace {
     Map<String, byte[]> xattrs =
         options.contains(COPY_ATTRIBUTES) ? copiedXattrs(source, attr) : Map.of();
     Attr old = Lookup.find(target);
+    int mode = modeWithoutAcl(source, attr) & 0777; // COPY_ATTRIBUTES sets the exact one at the end
+    if (!options.contains(COPY_ATTRIBUTES)) {
+      mode = Modes.masked(old == null ? mode : Modes.within(mode, modeWithoutAcl(target, old)));
+    }
     if (old != null) {
       if (source.getFileSystem() == target.getFileSystem() && old.inode() == attr.inode()) {
         return;
@@ -174,13 +180,20 @@ final class Namespace {
       }
     }
     switch (type) {
-      case DIRECTORY -> createDirectory(target, attr.mode() & 0777);
+      case DIRECTORY -> createDirectory(target, mode);
       case SYMLINK -> createSymbolicLink(target, link);
-      default -> Errors.run(target, () -> copyFile(source.getFileSystem(), attr, target, replace));
+      default -> {
+        StageOptions stage = StageOptions.DEFAULT.withMode(mode).withReplace(replace);
+        Errors.run(target, () -> copyFile(source.getFileSystem(), attr, target, stage));
+      }
     }
     if (options.contains(COPY_ATTRIBUTES)) {
       setAttributes(target, attr, xattrs);
     }
+  }
+
+  private static int modeWithoutAcl(ClusterPath path, Attr attr) throws IOException {
+    return Errors.call(path, () -> StoredAcl.modeWithout(path.getFileSystem().client(), attr));
   }
 
   /** Copies to a temporary name first, so that a failed copy preserves the target. */
@@ -244,9 +257,9 @@ final class Namespace {
   }
 
   private static void copyFile(
-      ClusterFileSystem from, Attr attr, ClusterPath target, boolean replace) throws IOException {
-    Entry entry = replace ? Lookup.changeableEntry(target) : Lookup.newEntry(target);
-    StageOptions options = StageOptions.DEFAULT.withMode(attr.mode() & 0777).withReplace(replace);
+      ClusterFileSystem from, Attr attr, ClusterPath target, StageOptions options)
+      throws IOException {
+    Entry entry = options.replace() ? Lookup.changeableEntry(target) : Lookup.newEntry(target);
     try (OpenFile file = from.posix().open(attr.inode(), OpenMode.READ)) {
       var _ = file.sync(); // the copy includes what other channels have buffered
     }

@@ -1,5 +1,6 @@
 package dev.ashlar.client.nio;
 
+import dev.ashlar.protocol.internal.Modes;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermission;
 import java.util.EnumSet;
@@ -11,7 +12,9 @@ final class Permissions {
   /** From 0400 down to 0001. */
   private static final List<PosixFilePermission> ORDER = List.of(PosixFilePermission.values());
 
-  private static final int MAX_FRAMES = 8;
+  private static final int MAX_FRAMES = 12;
+  private static final Set<String> PRIVATE_CALLERS =
+      Set.of("java.nio.file.TempFileHelper", "java.nio.file.CopyMoveHelper");
 
   private Permissions() {}
 
@@ -30,7 +33,8 @@ final class Permissions {
   }
 
   static int initial(int defaultMode, FileAttribute<?>... attributes) {
-    int mode = attributes.length == 0 && isForTemporaryFile() ? defaultMode & 0700 : defaultMode;
+    int mode =
+        attributes.length == 0 && mustBePrivate() ? defaultMode & 0700 : Modes.masked(defaultMode);
     for (FileAttribute<?> attribute : attributes) {
       if (!attribute.name().equals("posix:permissions")) {
         throw Errors.unsupported(attribute.name() + " as an initial attribute");
@@ -40,12 +44,15 @@ final class Permissions {
     return mode;
   }
 
-  /** The JDK makes temporary files private only on the default file system. */
-  private static boolean isForTemporaryFile() {
+  /**
+   * The JDK makes temporary files private only on the default file system, and does not tell the
+   * mode of a file that it copies from another file system.
+   */
+  private static boolean mustBePrivate() {
     return StackWalker.getInstance()
         .walk(frames ->
             frames
                 .limit(MAX_FRAMES)
-                .anyMatch(frame -> frame.getClassName().equals("java.nio.file.TempFileHelper")));
+                .anyMatch(frame -> PRIVATE_CALLERS.contains(frame.getClassName())));
   }
 }

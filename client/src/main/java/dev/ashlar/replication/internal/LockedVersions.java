@@ -242,7 +242,10 @@ public final class LockedVersions {
     if (lock == null) {
       lock = new TreeLock(from.fs(), from.top());
     }
-    long home = from.fs().mkdirs(Paths.normalize(from.path() + bucket), 0755).inode();
+    String place = Paths.normalize(from.path() + bucket);
+    NewDirectories created = NewDirectories.upTo(from.fs(), place);
+    long home = from.fs().mkdirs(place, NewDirectories.MODE).inode();
+    created.follow(to.fs(), to.path() + bucket);
     if (!from.locks().concern(home)) {
       from.versions().setVersioning(home, true);
       ObjectReply.LockBucket setting = Objects.requireNonNull(buckets.get(bucket));

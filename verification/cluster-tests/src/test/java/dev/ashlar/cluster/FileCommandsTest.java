@@ -194,4 +194,14 @@ class FileCommandsTest {
       assertThrows(AssertionError.class, worker::verifyAll);
     }
   }
+
+  @Test
+  void gatewayWithoutCredentialsDoesNotOpenALoopbackClusterToTheNetwork(LocalCluster cluster) {
+    // The master has this port, so the gateway could not listen even without the refusal.
+    String port = address.substring(address.lastIndexOf(':'));
+    Shell.Result refused = cluster.run("nbd", "--listen", "0.0.0.0" + port);
+    assertTrue(refused.err().contains("without credentials"), refused.err());
+    Shell.Result allowed = cluster.run("nbd", "--listen", "0.0.0.0" + port, "--insecure");
+    assertTrue(allowed.err().contains("Cannot listen"), allowed.err());
+  }
 }
