@@ -33,16 +33,18 @@ public final class AccessKeys {
   }
 
   /**
-   * Creates a key that is limited to some buckets.
+   * Creates a key that is limited to some buckets. From feature level 8, it cannot bypass
+   * governance mode.
    *
    * @param buckets those that the key can use; empty for all
    */
   public Created create(String name, List<String> buckets, boolean readOnly)
       throws AshlarException {
-    return create(name, buckets, readOnly, KeyLimits.NONE);
+    boolean noBypass = services.level().atLeast(FeatureLevel.GOVERNANCE_RIGHT);
+    return create(name, buckets, readOnly, new KeyLimits("", false, 0, "", noBypass));
   }
 
-  /** Limits need feature level 5. */
+  /** Limits need feature level 5, and {@link KeyLimits#noBypass} needs level 8. */
   public Created create(String name, List<String> buckets, boolean readOnly, KeyLimits limits)
       throws AshlarException {
     AccessKey key =
@@ -54,6 +56,11 @@ public final class AccessKeys {
   /** Creates a key with a given id and secret. Fails with EXISTS if its name or id is taken. */
   public Created add(AccessKey key, String secret, KeyLimits limits) throws AshlarException {
     requireSupport();
+    if (limits.noBypass()) {
+      services
+          .level()
+          .require(FeatureLevel.GOVERNANCE_RIGHT, "A key that cannot bypass governance mode");
+    }
     ObjectCommand.CreateAccessKey create = new ObjectCommand.CreateAccessKey(key, secret);
     services
         .masters()

@@ -29,14 +29,21 @@ public record BucketView(AshlarFileSystem fs) {
         page.entries().stream()
             .filter(entry -> !entry.name().equals(ObjectVersion.DIRECTORY))
             .toList();
-    if (shown.size() == page.entries().size()
-        || !Calls.attempt(
-            () -> fs.getxattr(directory, BucketXattrs.VERSIONING), ErrorCode.NO_ATTRIBUTE)) {
+    if (shown.size() == page.entries().size() || !isVersioned(directory)) {
       return page;
     }
     return shown.isEmpty() && page.more()
         ? pages.after(ObjectVersion.DIRECTORY)
         : new MasterReply.Entries(shown, page.more());
+  }
+
+  /** Whether a directory is a bucket with versioning. False if it is gone or cannot be read. */
+  public boolean isVersioned(long directory) throws AshlarException {
+    return Calls.attempt(
+        () -> fs.getxattr(directory, BucketXattrs.VERSIONING),
+        ErrorCode.NO_ATTRIBUTE,
+        ErrorCode.PERMISSION,
+        ErrorCode.NOT_FOUND);
   }
 
   /** Like {@link AshlarFileSystem#list}. */

@@ -6,6 +6,7 @@ import dev.ashlar.client.internal.read.ExtentPage;
 import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.MasterClient;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -29,6 +30,11 @@ import org.jspecify.annotations.Nullable;
  * without limits. Thread-safe.
  */
 public final class ObjectStore {
+  /** The directory of the buckets, unless a gateway is given another. */
+  public static final String DEFAULT_ROOT = "/buckets";
+
+  private static final int PRIVATE_MODE = 0777 & ~ObjectCommand.UMASK;
+
   private final ClientServices services;
   private final String root;
 
@@ -56,9 +62,31 @@ public final class ObjectStore {
     return new ObjectVersions(services, this, root);
   }
 
-  /** Creates a bucket and gives it its owner in one step. */
+  /** Creates a private bucket of this client's user. */
+  public Attr createBucket(long parent, String name) throws AshlarException {
+    return createBucket(parent, name, services.config().uid(), services.config().gid());
+  }
+
+  /**
+   * Creates a private bucket, and gives it its owner in the same step. Other users cannot list it,
+   * but can reach the files in it that they own.
+   */
   public Attr createBucket(long parent, String name, int uid, int gid) throws AshlarException {
-    return services.masters().change(new Command.Mkdir(parent, name, 0755, uid, gid));
+    Attr bucket =
+        services.masters().change(new Command.Mkdir(parent, name, PRIVATE_MODE, uid, gid));
+    keepNewFilesPrivate(bucket.inode());
+    return bucket;
+  }
+
+  /**
+   * Sets the default ACL that closes a directory's future files, whichever interface creates them.
+   */
+  public void keepNewFilesPrivate(long directory) throws AshlarException {
+    services
+        .masters()
+        .run(
+            new Command.SetXattr(
+                directory, Acl.DEFAULT, Acl.of(PRIVATE_MODE).toBytes(), false, false));
   }
 
   /** Looks up an object with up to ten extended attributes. The empty key is the bucket's own. */

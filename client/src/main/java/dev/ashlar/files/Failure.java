@@ -83,7 +83,7 @@ public enum Failure {
       case QUOTA_EXCEEDED -> QUOTA_EXCEEDED;
       case CROSSES_QUOTAS -> INVALID;
       case READ_ONLY_SNAPSHOT, READ_ONLY_COPY -> READ_ONLY;
-      case SNAPSHOT_LOCKED, SNAPSHOT_HELD, OBJECT_LOCKED -> PROTECTED;
+      case SNAPSHOT_LOCKED, SNAPSHOT_HELD, OBJECT_LOCKED, VERSIONED, NEEDS_COPY -> PROTECTED;
       default ->
           switch (error.code()) {
             case NOT_FOUND, NO_ATTRIBUTE -> NOT_FOUND;

@@ -1,6 +1,7 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.BucketView;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -45,11 +46,7 @@ final class BucketPaths {
   }
 
   private boolean isBucket(long directory) throws AshlarException {
-    return Calls.attempt(
-        () -> fs.getxattr(directory, BucketXattrs.VERSIONING),
-        ErrorCode.NO_ATTRIBUTE,
-        ErrorCode.PERMISSION,
-        ErrorCode.NOT_FOUND);
+    return new BucketView(fs).isVersioned(directory);
   }
 
   private boolean isBucket(String path) throws AshlarException {

@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.SortedSet;
 import java.util.function.IntPredicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -50,6 +51,18 @@ public record Acl(List<Acl.Entry> entries) {
             List.of(
                 new Entry(OWNER, 0, -1), new Entry(OWNING_GROUP, 0, -1), new Entry(OTHER, 0, -1)))
         .withMode(mode);
+  }
+
+  /** The list of a directory that belongs to its owner, and that these users can pass through. */
+  public static Acl searchableBy(SortedSet<Integer> uids) {
+    List<Entry> entries = new ArrayList<>(List.of(new Entry(OWNER, 7, -1)));
+    uids.forEach(uid -> entries.add(new Entry(USER, 1, uid)));
+    entries.add(new Entry(OWNING_GROUP, 0, -1));
+    if (!uids.isEmpty()) {
+      entries.add(new Entry(MASK, 1, -1));
+    }
+    entries.add(new Entry(OTHER, 0, -1));
+    return new Acl(List.copyOf(entries));
   }
 
   /** Returns null unless the value is a valid list. */

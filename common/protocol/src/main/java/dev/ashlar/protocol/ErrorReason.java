@@ -37,7 +37,11 @@ public enum ErrorReason {
   /** PERMISSION: the change is in a copy, which only its replication job may change. */
   READ_ONLY_COPY,
   /** CONFLICT: the object that a guarded command began with was removed, replaced or changed. */
-  TARGET_CHANGED;
+  TARGET_CHANGED,
+  /** PERMISSION: a bucket with versioning could not keep a version through this change. */
+  VERSIONED,
+  /** PERMISSION: like {@link #VERSIONED}, for a move or a link that a copy can replace. */
+  NEEDS_COPY;
 
   /** Whether a failure, or one of its causes, has this reason. */
   public boolean isCauseOf(Throwable failure) {

@@ -207,6 +207,9 @@ public final class FeatureLevel {
   /** The masters keep versions and apply the default retention for every interface. */
   public static final int VERSIONED_FILE_COMMANDS = 8;
 
+  /** New S3 objects and their directories are closed to other users. */
+  public static final int PRIVATE_OBJECTS = 8;
+
   /** Only a key with that right bypasses governance mode. */
   public static final int GOVERNANCE_RIGHT = 8;
 

@@ -6,6 +6,7 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.setup.HostChecks.Finding;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
@@ -24,6 +25,21 @@ final class ProductionAdvice {
   private ProductionAdvice() {}
 
   static List<Finding> about(Safeguards cluster) {
+    return Stream.concat(
+            precautions(cluster).stream(),
+            cluster.openBuckets().stream().map(ProductionAdvice::aboutOpenBucket))
+        .toList();
+  }
+
+  private static Finding aboutOpenBucket(String name) {
+    return finding(
+        "open bucket",
+        false,
+        "Other users of the cluster can read the bucket " + name + " as files, without an S3 key",
+        "ashlar s3 bucket close " + (name.startsWith("-") ? "-- " : "") + ShellWords.quote(name));
+  }
+
+  private static List<Finding> precautions(Safeguards cluster) {
     return List.of(
         finding(
             "notifications",

@@ -8,6 +8,7 @@ import dev.ashlar.cli.internal.DiskDetailsQuery;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.ObjectStore;
 import dev.ashlar.host.admin.Confirmation;
 import dev.ashlar.host.admin.RecoveryCompletion;
 import dev.ashlar.host.admin.RecoverySources;
@@ -17,12 +18,15 @@ import dev.ashlar.maintenance.ArchiveWaits;
 import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.DiskDetails;
 import dev.ashlar.protocol.internal.NotifyTarget;
 import dev.ashlar.protocol.internal.job.ProgressMeter;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -41,6 +45,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -106,10 +111,30 @@ record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Mas
               targets.stream().anyMatch(kind -> kind != NotifyTarget.Kind.PING),
               targets.contains(NotifyTarget.Kind.PING),
               !fs.snapshots().schedules().isEmpty(),
-              !fs.snapshots().siteJobs().isEmpty() || !fs.snapshots().replicas(0, "").isEmpty()));
+              !fs.snapshots().siteJobs().isEmpty() || !fs.snapshots().replicas(0, "").isEmpty(),
+              openBuckets()));
     } catch (AshlarException e) {
       return Optional.empty(); // advice must never fail a check
     }
+  }
+
+  /** The buckets in the default directory whose modes let a group or all users list them. */
+  private List<String> openBuckets() throws AshlarException {
+    Attr root =
+        Calls.orNull(
+            () -> fs.resolve(ObjectStore.DEFAULT_ROOT).attr(),
+            ErrorCode.NOT_FOUND,
+            ErrorCode.PERMISSION);
+    List<String> open = new ArrayList<>();
+    for (String after = ""; root != null && root.isDirectory() && after != null; ) {
+      MasterReply.Entries page = fs.readdir(root.inode(), after, 1_000);
+      page.entries().stream()
+          .filter(entry -> entry.attr().isDirectory() && !entry.name().startsWith("."))
+          .filter(entry -> (entry.attr().mode() & 0044) != 0)
+          .forEach(entry -> open.add(entry.name()));
+      after = page.more() ? page.entries().getLast().name() : null;
+    }
+    return open;
   }
 
   @Override

@@ -1,5 +1,7 @@
 package dev.ashlar.host.setup;
 
+import java.util.List;
+
 /**
  * The precautions that an admin has set up in a cluster.
  *
@@ -7,6 +9,11 @@ package dev.ashlar.host.setup;
  * @param ping whether an outside monitor gets a periodic ping
  * @param snapshotSchedule whether a directory or a volume has one
  * @param secondSite whether the cluster is the source or the copy of a replication
+ * @param openBuckets the S3 buckets that other users can list as directories
  */
 record Safeguards(
-    boolean notifications, boolean ping, boolean snapshotSchedule, boolean secondSite) {}
+    boolean notifications,
+    boolean ping,
+    boolean snapshotSchedule,
+    boolean secondSite,
+    List<String> openBuckets) {}

@@ -66,7 +66,7 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
 
   @Override
   public Optional<Safeguards> safeguards() {
-    return Optional.of(new Safeguards(false, false, false, false));
+    return Optional.of(new Safeguards(false, false, false, false, List.of()));
   }
 
   private Map<String, String> facts() {

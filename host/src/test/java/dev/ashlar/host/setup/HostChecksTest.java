@@ -22,7 +22,7 @@ class HostChecksTest {
   @Test
   void adviceNamesACommandAndIsNoProblem() {
     List<HostChecks.Finding> findings =
-        ProductionAdvice.about(new Safeguards(false, true, false, false));
+        ProductionAdvice.about(new Safeguards(false, true, false, false, List.of()));
     assertTrue(findings.stream().allMatch(finding -> finding.ok() && finding.problem().isEmpty()));
     assertEquals(
         List.of("notifications", "snapshot schedules", "second site"),

@@ -3,6 +3,7 @@ package dev.ashlar.hadoop;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.replication.Trees;
@@ -42,7 +43,15 @@ record DeletedTrees(AshlarFileSystem fs, Trees trees) {
   void delete(MasterReply.Resolved top) throws IOException {
     trees.requireNoSnapshots(top.attr().inode());
     String hidden = PREFIX + uidPrefix() + UUID.randomUUID();
-    fs.rename(top.parent(), top.name(), top.parent(), hidden, true, false);
+    try {
+      fs.rename(top.parent(), top.name(), top.parent(), hidden, true, false);
+    } catch (AshlarException e) {
+      if (e.reason() != ErrorReason.NEEDS_COPY) {
+        throw e;
+      }
+      trees.delete(top.parent(), top.name()); // its objects become old versions under their keys
+      return;
+    }
     try {
       trees.delete(top.parent(), hidden);
     } catch (AshlarException e) {

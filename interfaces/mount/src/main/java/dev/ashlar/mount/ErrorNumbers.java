@@ -30,7 +30,7 @@ final class ErrorNumbers {
       case PERMISSION ->
           ErrorReason.READ_ONLY_SNAPSHOT.isCauseOf(e) || ErrorReason.READ_ONLY_COPY.isCauseOf(e)
               ? Errno.EROFS
-              : Errno.EACCES;
+              : ErrorReason.NEEDS_COPY.isCauseOf(e) ? Errno.EXDEV : Errno.EACCES;
       case NO_SPACE ->
           ErrorReason.CROSSES_QUOTAS.isCauseOf(e)
               ? Errno.EXDEV

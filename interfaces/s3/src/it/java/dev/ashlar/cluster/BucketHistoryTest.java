@@ -9,6 +9,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
@@ -201,7 +202,7 @@ class BucketHistoryTest extends BucketSites {
     long file = fs.lookup(directory, old).inode();
     try (PosixFileSystem posix = new PosixFileSystem(fs)) {
       assertEquals("k", posix.readdir(top, "", 1).entries().getFirst().name());
-      assertEquals(List.of(), posix.xattrs().list(top));
+      assertEquals(List.of(Acl.DEFAULT), posix.xattrs().list(top));
       List<Executable> changes =
           List.of(
               () -> posix.xattrs().set(top, "user.s3.acl", new byte[0], false, false),

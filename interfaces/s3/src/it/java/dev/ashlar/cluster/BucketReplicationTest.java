@@ -11,6 +11,7 @@ import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Change;
+import dev.ashlar.replication.internal.TreeLock;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -42,12 +43,20 @@ class BucketReplicationTest extends BucketSites {
         .setBucketLock(inode(first, top + "/vault"), DefaultRetention.NONE);
     first.site.run("cp -r " + path + "/d " + top + "/d");
     round(job(top, _ -> {}), false);
-    first.site.run("mv " + top + "/d " + top + "/vault/d");
+    moveAsARestore(top, "d", top + "/vault", "d");
     interruptRound(top, Change.Attach.class);
 
     round(job(top, _ -> {}), false);
 
     assertEquals(List.of("/vault/d/k:1"), files(second, top));
+  }
+
+  /** Only the holder of a tree lock can move a directory with objects. */
+  private void moveAsARestore(String from, String name, String to, String newName)
+      throws IOException {
+    try (TreeLock _ = new TreeLock(first.site.fs, inode(first, from))) {
+      first.site.fs.rename(inode(first, from), name, inode(first, to), newName, true, false);
+    }
   }
 
   @Test
@@ -61,7 +70,7 @@ class BucketReplicationTest extends BucketSites {
         .objects("/")
         .versions()
         .setBucketLock(inode(second, path), DefaultRetention.NONE);
-    first.site.run("mv " + path + "/d " + path + "/e");
+    moveAsARestore(path, "d", path, "e");
 
     first.site.run(replicate(""));
 

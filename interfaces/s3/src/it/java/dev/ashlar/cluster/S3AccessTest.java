@@ -69,7 +69,7 @@ class S3AccessTest extends S3Fixture {
   @Test
   void keyWithPrefixReachesNothingElseAndOwnsItsFiles() throws IOException {
     put("other", "text");
-    try (S3Client limited = connect(new KeyLimits("mine/", false, 0, "1000:1001"))) {
+    try (S3Client limited = connect(new KeyLimits("mine/", false, 0, "1000:1001", false))) {
       limited.putObject(b -> b.bucket(bucket).key("mine/k"), TEXT);
       limited.putObject(b -> b.bucket(bucket).key("mine/folder/"), RequestBody.empty());
       assertEquals(2, limited.listObjectsV2(b -> b.bucket(bucket).prefix("mine/")).keyCount());
@@ -98,7 +98,7 @@ class S3AccessTest extends S3Fixture {
 
   @Test
   void keyThatCannotDeleteOverwritesOnlyWithVersioning() throws IOException {
-    try (S3Client limited = connect(new KeyLimits("", true, 0, ""))) {
+    try (S3Client limited = connect(new KeyLimits("", true, 0, "", false))) {
       limited.putObject(b -> b.bucket(bucket).key("k"), TEXT);
       fails("AccessDenied", () -> limited.putObject(b -> b.bucket(bucket).key("k"), TEXT));
       fails("AccessDenied", () -> limited.deleteObject(b -> b.bucket(bucket).key("k")));
@@ -114,7 +114,7 @@ class S3AccessTest extends S3Fixture {
 
   @Test
   void expiredKeyIsRefused() throws IOException {
-    try (S3Client limited = connect(new KeyLimits("", false, 1, ""))) {
+    try (S3Client limited = connect(new KeyLimits("", false, 1, "", false))) {
       fails("AccessDenied", limited::listBuckets);
     }
   }
@@ -202,7 +202,7 @@ class S3AccessTest extends S3Fixture {
   @Test
   void limitsAndPoliciesHoldForBothSpellingsOfAKey() throws IOException {
     put("other", "text");
-    try (S3Client limited = connect(new KeyLimits("mine/", true, 0, ""))) {
+    try (S3Client limited = connect(new KeyLimits("mine/", true, 0, "", false))) {
       limited.putObject(b -> b.bucket(bucket).key("/mine/k"), TEXT);
       assertEquals(1, limited.listObjectsV2(b -> b.bucket(bucket).prefix("/mine/")).keyCount());
       fails("AccessDenied", () -> limited.putObject(b -> b.bucket(bucket).key("//mine/k"), TEXT));
@@ -365,7 +365,7 @@ class S3AccessTest extends S3Fixture {
   void keyThatCannotDeleteAddsMarkersOnlyWhileVersioningIsEnabled() throws IOException {
     put("folder/", "");
     put("k", "null version");
-    try (S3Client limited = connect(new KeyLimits("", true, 0, ""))) {
+    try (S3Client limited = connect(new KeyLimits("", true, 0, "", false))) {
       versioning("Suspended");
       fails("AccessDenied", () -> limited.deleteObject(b -> b.bucket(bucket).key("k")));
       versioning("Enabled");
@@ -606,7 +606,7 @@ class S3AccessTest extends S3Fixture {
     s3.createBucket(b -> b.bucket(bucket).acl("public-read"));
     assertEquals(200, status("GET", ""));
     bucket += "-owned";
-    try (S3Client owner = connect(new KeyLimits("", false, 0, "1000:1001"))) {
+    try (S3Client owner = connect(new KeyLimits("", false, 0, "1000:1001", false))) {
       owner.createBucket(b -> b.bucket(bucket));
     }
     assertEquals(List.of(1000, 1001), List.of(attr("").uid(), attr("").gid()));

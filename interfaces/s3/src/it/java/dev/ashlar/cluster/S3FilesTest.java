@@ -5,8 +5,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -33,6 +36,32 @@ class S3FilesTest extends S3Fixture {
     Attr file = attr("k");
     assertEquals(List.of(1000, 1001, 0600), List.of(file.uid(), file.gid(), file.mode()));
     assertArrayEquals(new byte[] {1}, fs.getxattr(file.inode(), "user.note"));
+  }
+
+  @Test
+  void newBucketsAndObjectsArePrivateAsFiles() throws IOException {
+    put("d/k", "text");
+    long shared = fs.mknod(Attr.ROOT, "shared", 0644, "").inode();
+    fs.cloneFile(shared, attr("").inode(), "file", StageOptions.DEFAULT);
+    assertEquals(List.of(0711, 0711, 0600, 0600), modes("", "d", "d/k", "file"));
+
+    String source = bucket;
+    bucket += "-open";
+    fs.mkdirs("/buckets/" + bucket, 0755);
+    s3.copyObject(b ->
+        b.sourceBucket(source).sourceKey("d/k").destinationBucket(bucket).destinationKey("d/copy"));
+    assertEquals(List.of(0755, 0711, 0600), modes("", "d", "d/copy"));
+    fs.setxattr(attr("").inode(), Acl.DEFAULT, Acl.of(0750).toBytes(), false, false);
+    put("e/k", "text");
+    assertEquals(List.of(0750, 0640), modes("e", "e/k"));
+  }
+
+  private List<Integer> modes(String... keys) throws IOException {
+    List<Integer> modes = new ArrayList<>();
+    for (String key : keys) {
+      modes.add(attr(key).mode());
+    }
+    return modes;
   }
 
   @Test

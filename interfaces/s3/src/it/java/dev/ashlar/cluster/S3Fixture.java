@@ -8,6 +8,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.http.HttpServer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.s3.S3Gateway;
 import dev.ashlar.s3.rules.StorageClasses;
 import java.io.IOException;
@@ -76,7 +77,7 @@ abstract class S3Fixture {
             (_, _, _, _) -> {},
             accessLog::add);
     endpoint = "127.0.0.1:" + gateway.port();
-    key = fs.accessKeys().create("all", List.of(), false);
+    key = fs.accessKeys().create("all", List.of(), false, KeyLimits.NONE);
     s3 = S3GatewayTest.connect(endpoint, key);
   }
 

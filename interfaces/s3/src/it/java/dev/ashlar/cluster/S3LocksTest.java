@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.OpenMode;
-import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -24,6 +23,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.S3Client;
 
 @SuppressWarnings("unchecked") // the SDK takes builders as varargs
 class S3LocksTest extends S3Fixture {
@@ -70,7 +70,6 @@ class S3LocksTest extends S3Fixture {
           List.of(
               () -> fs.unlink(directory, name),
               () -> fs.rename(directory, name, top, "moved", false, false),
-              () -> fs.rename(top, "other", directory, name, false, false),
               () -> fs.rename(top, "other", directory, name, false, true),
               () -> fs.rename(top, "d", top, "moved", false, false),
               () -> fs.rename(top, ".s3-versions", top, "moved", false, false),
@@ -84,12 +83,6 @@ class S3LocksTest extends S3Fixture {
               () -> fs.setxattr(file, "user.s3.metadata", new byte[0], false, false),
               () -> fs.removexattr(file, "user.s3.version"),
               () -> fs.removexattr(file, ObjectLock.XATTR),
-              () ->
-                  fs.cloneFile(
-                      attr("other").inode(),
-                      directory,
-                      name,
-                      StageOptions.DEFAULT.withReplace(true)),
               () -> fs.objects("/buckets").remove(directory, name, null));
       for (int i = 0; i < changes.size(); i++) {
         AshlarException refusal =
@@ -107,6 +100,82 @@ class S3LocksTest extends S3Fixture {
     delete("d/k", delete("d/k", null));
     assertEquals("locked", get("d/k", null));
     assertEquals("locked", get("d/k", old));
+
+    String current = s3.headObject(b -> b.bucket(bucket).key("d/k")).versionId();
+    fs.rename(top, "other", attr("d").inode(), "k", false, false);
+    assertEquals("text", get("d/k", null));
+    assertEquals("locked", get("d/k", current));
+  }
+
+  @Test
+  void keyWithoutTheRightCannotBypassGovernanceMode() throws IOException {
+    String id = putLocked("k", "GOVERNANCE", tomorrow);
+    S3Client privileged = s3;
+    try (S3Client plain =
+        S3GatewayTest.connect(endpoint, fs.accessKeys().create("plain", List.of(), false))) {
+      s3 = plain;
+      fails("AccessDenied", () -> deleteWithBypass(id));
+      fails("AccessDenied", () -> retain("GOVERNANCE", tomorrow.minusSeconds(60), true));
+    } finally {
+      s3 = privileged;
+    }
+    deleteWithBypass(id);
+  }
+
+  @Test
+  void protectionThatTheGatewayLacksIsRefused() {
+    put("k", "text");
+    for (String header :
+        List.of(
+            "x-amz-object-lock-event-hold",
+            "x-amz-mfa",
+            "x-amz-future-protection",
+            "If-Modified-Since")) {
+      fails(
+          "NotImplemented",
+          () ->
+              s3.putObject(
+                  b ->
+                      b.bucket(bucket)
+                          .key("k")
+                          .overrideConfiguration(c -> c.putHeader(header, "ON")),
+                  RequestBody.empty()));
+    }
+    fails(
+        "NotImplemented",
+        () ->
+            s3.deleteObjectTagging(b ->
+                b.bucket(bucket)
+                    .key("k")
+                    .overrideConfiguration(c -> c.putHeader("If-Match", "other"))));
+    fails(
+        "NotImplemented",
+        () ->
+            s3.deleteObject(b ->
+                b.bucket(bucket)
+                    .key("k")
+                    .overrideConfiguration(c -> c.putRawQueryParameter("event-hold", ""))));
+    fails(
+        "NotImplemented",
+        () ->
+            s3.getObject(b ->
+                b.bucket(bucket)
+                    .key("k")
+                    .overrideConfiguration(c -> c.putRawQueryParameter("event-hold", ""))));
+    String upload = s3.createMultipartUpload(b -> b.bucket(bucket).key("k")).uploadId();
+    fails(
+        "NotImplemented",
+        () ->
+            s3.uploadPart(
+                b ->
+                    b.bucket(bucket)
+                        .key("k")
+                        .uploadId(upload)
+                        .partNumber(1)
+                        .overrideConfiguration(
+                            c -> c.putHeader("x-amz-object-lock-legal-hold", "ON")),
+                RequestBody.empty()));
+    assertEquals("text", get("k", null));
   }
 
   @Test
@@ -225,12 +294,11 @@ class S3LocksTest extends S3Fixture {
 
   @Test
   void lockedNullVersionCannotBeHidden() throws IOException {
-    put("source", "text");
-    fs.cloneFile(attr("source").inode(), attr("").inode(), "k", StageOptions.DEFAULT);
+    fs.mknod(attr("").inode(), "k", 0600, "");
     retain("COMPLIANCE", tomorrow, false);
     put("k", "newer");
     long archive = attr(".s3-versions/k").inode();
     assertThrows(AshlarException.class, () -> fs.removexattr(archive, "user.s3-null-version"));
-    assertEquals("text", get("k", "null"));
+    assertEquals("", get("k", "null"));
   }
 }

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.http.HttpServer;
+import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.s3.LifecycleJob;
 import dev.ashlar.s3.S3Gateway;
@@ -62,7 +63,8 @@ final class S3Site implements AutoCloseable {
         site.cluster.connect(site.cluster.credentials("keys", IdentityRole.ADMIN))) {
       s3 =
           S3GatewayTest.connect(
-              "127.0.0.1:" + gateway.port(), admin.accessKeys().create("all", List.of(), false));
+              "127.0.0.1:" + gateway.port(),
+              admin.accessKeys().create("all", List.of(), false, KeyLimits.NONE));
     }
   }
 

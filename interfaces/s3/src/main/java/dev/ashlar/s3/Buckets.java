@@ -2,9 +2,11 @@ package dev.ashlar.s3;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.Uris;
@@ -102,10 +104,12 @@ record Buckets(Storage storage) {
     if (locks) {
       storage.versions().requireSupport();
     }
+    long bucket;
+    boolean hasLock = false;
     try {
       long root = storage.fs().mkdirs(storage.root(), 0755).inode();
       Matcher owner = KeyLimits.OWNER.matcher(call.access().limits().owner());
-      var _ =
+      Attr created =
           owner.matches()
               ? storage
                   .objects()
@@ -114,21 +118,25 @@ record Buckets(Storage storage) {
                       name,
                       Integer.parseInt(owner.group(1)),
                       Integer.parseInt(owner.group(2)))
-              : storage.fs().mkdir(root, name, 0755);
+              : storage.objects().createBucket(root, name);
+      bucket = created.inode();
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.EXISTS) {
         throw e;
       }
-      if (storage.objects().find(name, "", List.of()).bucket() == 0) {
+      ObjectReply.ResolvedObject existing = storage.versions().find(name, "", "", List.of());
+      bucket = existing.found().bucket();
+      hasLock = existing.settings().lock() != null;
+      if (bucket == 0) {
         throw S3Error.BUCKET_ALREADY_EXISTS.because(
             "A file or a link has the name of the bucket", e);
       }
     }
-    if (locks && storage.settings(name).lock() == null) {
-      enableLock(call, storage.bucket(name));
+    if (locks && !hasLock) {
+      enableLock(call, bucket);
     }
-    if (Acls.isPublic(call.request()) && storage.fs().getattr(storage.bucket(name)).size() == 0) {
-      storage.setXattr(call, storage.bucket(name), Xattrs.ACL, Acls.PUBLIC);
+    if (Acls.isPublic(call.request()) && storage.fs().getattr(bucket).size() == 0) {
+      storage.setXattr(call, bucket, Xattrs.ACL, Acls.PUBLIC);
     }
     call.response().headers().set("Location", "/" + Uris.encode(name));
     call.response().send(200);
@@ -163,7 +171,14 @@ record Buckets(Storage storage) {
     try {
       trees.clear(bucket, bucket, "");
 
-      storage.fs().rmdir(storage.fs().resolve(storage.root()).attr().inode(), name);
+      long root = storage.fs().resolve(storage.root()).attr().inode();
+      if (!storage
+          .fs()
+          .guard()
+          .named(root, name, bucket)
+          .attempt(() -> storage.fs().rmdir(root, name))) {
+        throw S3Error.NO_SUCH_BUCKET.because("The bucket was deleted during the request");
+      }
     } catch (AshlarException e) {
       throw e.code() == ErrorCode.NOT_EMPTY || e.code() == ErrorCode.EXISTS
           ? S3Error.BUCKET_NOT_EMPTY.because(String.valueOf(e.getMessage()), e)

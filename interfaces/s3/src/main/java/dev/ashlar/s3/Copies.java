@@ -45,7 +45,8 @@ record Copies(Storage storage) {
     try (ObjectStore.Opened opened =
         storage.versions().open(name.bucket, name.key, name.version, StoredObject.WITH_PARTS)) {
       StoredObject source = checked(call, name, opened);
-      if (name.equals(new Source(request.bucket(), request.key(), ""))
+      boolean ontoItself = name.equals(new Source(request.bucket(), request.key(), ""));
+      if (ontoItself
           && !newHeaders
           && !newTags
           && algorithm == null
@@ -55,6 +56,9 @@ record Copies(Storage storage) {
             "A copy of an object onto itself must replace its metadata");
       }
       Target target = new Target(storage, call);
+      if (ontoItself) {
+        target.replaceOnly(opened.found());
+      }
       Metadata old = Metadata.of(source.node());
       CommitOptions options =
           new Metadata((newHeaders ? given : old).headers(), (newTags ? given : old).tags())

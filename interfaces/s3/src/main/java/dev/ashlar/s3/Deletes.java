@@ -35,10 +35,7 @@ record Deletes(Storage storage) {
 
   void deleteOne(Call call) throws IOException {
     Request request = call.request();
-    if (request.headers().contains("if-none-match")
-        || request.headers().contains("if-unmodified-since")) {
-      throw Routes.unsupported("A deletion with If-None-Match or If-Unmodified-Since");
-    }
+
     if ("true".equalsIgnoreCase(request.header("x-minio-force-delete"))) {
       throw Routes.unsupported("MinIO's forced deletion of all versions");
     }
@@ -64,7 +61,7 @@ record Deletes(Storage storage) {
   /** A key without an object counts as deleted, unless the request expects one. */
   private ObjectReply.Deleted delete(
       Call call, long bucket, String key, String version, Expected expected) throws IOException {
-    if (call.access().limits().noDelete() && !addsOnlyMarker(call, key, version)) {
+    if (call.access().limits().noDelete() && !addsOnlyMarker(call, bucket, key, version)) {
       call.access().requireDelete();
     }
     Attr object = expected.isAnything() ? null : findExpected(call, key, version, expected);
@@ -83,11 +80,14 @@ record Deletes(Storage storage) {
   }
 
   /** A folder has no versions, and suspended versioning deletes the version "null". */
-  private boolean addsOnlyMarker(Call call, String key, String version) throws IOException {
-    return version.isEmpty()
-        && !key.endsWith("/")
-        && storage.settings(call.request().bucket()).versioning()
-            == BucketSettings.Versioning.ENABLED;
+  private boolean addsOnlyMarker(Call call, long bucket, String key, String version)
+      throws IOException {
+    if (!version.isEmpty() || key.endsWith("/")) {
+      return false;
+    }
+    ObjectReply.ResolvedObject now = storage.resolve(call.request().bucket(), "", "", List.of());
+    return now.found().bucket() == bucket
+        && now.settings().versioning() == BucketSettings.Versioning.ENABLED;
   }
 
   private Attr findExpected(Call call, String key, String version, Expected expected)

@@ -54,7 +54,7 @@ final class FormUpload {
             memory)) {
       call.access().requireBucket(request.bucket(), true);
       call.access().requireKey(request.key());
-      routes.requireSupported(call);
+      routes.requireSupported(Understood.POST_OBJECT, call);
       var _ = call.payload().limitedTo(Puts.MAX_BYTES).withChecksum(null);
       String tagging = form.get("tagging");
       Metadata metadata =

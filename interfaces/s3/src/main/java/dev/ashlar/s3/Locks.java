@@ -157,7 +157,7 @@ record Locks(Storage storage) {
   }
 
   static boolean bypasses(Call call) {
-    return !call.access().limits().noDelete()
+    return call.access().limits().bypassesGovernance()
         && "true".equalsIgnoreCase(call.request().header("x-amz-bypass-governance-retention"));
   }
 
@@ -178,6 +178,19 @@ record Locks(Storage storage) {
               + " days at most: choose an earlier date, or raise --max-lock on all masters");
     }
     return allowed(call, new ObjectLock(retention.mode(), retention.untilMs(), held));
+  }
+
+  /** Some clients repeat the lock of an upload with its parts, but no part can change it. */
+  void requireLockOf(Uploads.Upload upload, Request request) throws S3Exception {
+    ObjectLock retention =
+        retention(request.header(MODE), request.header(UNTIL), S3Error.INVALID_ARGUMENT);
+    boolean held = isOn(request.headers().get(LEGAL_HOLD, "OFF"), S3Error.INVALID_ARGUMENT);
+    ObjectLock has = upload.lock();
+    if ((held && !has.legalHold())
+        || (retention.mode() != Mode.NONE
+            && (retention.mode() != has.mode() || retention.untilMs() > has.untilMs()))) {
+      throw Routes.unsupported("Locking an upload after CreateMultipartUpload");
+    }
   }
 
   /** Returns a lock, unless the key of a request may not set it. */

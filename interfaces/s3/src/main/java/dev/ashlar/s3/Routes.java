@@ -59,11 +59,12 @@ final class Routes {
       for (String parameter : request.query().keySet()) {
         if (!PublicAccess.isRead(request)
             && ((Authenticator.isAmzName(parameter) && request.headers().contains("authorization"))
-                || (parameter.equals("partNumber") && !name.startsWith("UploadPart")))) {
+                || (parameter.equals("partNumber") && !name.startsWith("UploadPart"))
+                || (parameter.equals("x-id") && !request.parameter(parameter).equals(name)))) {
           throw unsupported("The parameter '" + parameter + "'");
         }
       }
-      routes.requireSupported(call);
+      routes.requireSupported(name, call);
       operation.run(call);
     }
   }
@@ -225,14 +226,18 @@ final class Routes {
     return route;
   }
 
-  /** As on S3, other parameters are ignored. Links to objects may have any with a value. */
+  /** Links to objects may have any parameter with a value. */
   boolean selectsOperation(Request request, String name) {
     boolean isLink = PublicAccess.isRead(request) && !request.key().isEmpty();
     return subresources.contains(name)
-        || (UNIMPLEMENTED.contains(name) && (!isLink || request.parameter(name).isEmpty()));
+        || (UNIMPLEMENTED.contains(name) && (!isLink || request.parameter(name).isEmpty()))
+        || Understood.isUnknownSubresource(request, name);
   }
 
-  void requireSupported(Call call) throws IOException {
+  void requireSupported(String operation, Call call) throws IOException {
+    if (!PublicAccess.isRead(call.request())) {
+      Understood.requireHeaders(operation, call.request());
+    }
     encryption.negotiate(call);
     if (Acls.isPublic(call.request())) {
       new PublicAccess(storage).requireAllowed(call, PublicAccessBlock.BLOCK_ACLS);

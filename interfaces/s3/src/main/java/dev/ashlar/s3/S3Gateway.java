@@ -1,6 +1,7 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ObjectStore;
 import dev.ashlar.http.HttpServer;
 import dev.ashlar.linux.ProcFs;
 import dev.ashlar.protocol.AshlarException;
@@ -28,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Serves the directories below a root as S3 buckets. It keeps no state of its own. */
 public final class S3Gateway implements AutoCloseable {
-  public static final String DEFAULT_ROOT = "/buckets";
+  public static final String DEFAULT_ROOT = ObjectStore.DEFAULT_ROOT;
   public static final Duration DEFAULT_UPLOAD_EXPIRY = Duration.ofDays(7);
 
   private static final Duration SWEEP_INTERVAL = Duration.ofMinutes(10);

@@ -49,6 +49,8 @@ final class Target {
   private final ObjectLock lock;
   private final long modifiedNs;
 
+  private boolean dependsOnPresent;
+
   /** Empty for that of the directory. */
   private final String policy;
 
@@ -68,6 +70,9 @@ final class Target {
     modifiedNs = storage.nowNs();
     ObjectReply.ResolvedObject resolved = check();
     found = resolved.found();
+    if (upload != null && upload.bucket() != found.bucket()) {
+      throw Uploads.missing(); // another bucket has taken the name
+    }
     versioned = resolved.settings().versioning() == BucketSettings.Versioning.ENABLED;
     Locks locks = new Locks(storage);
     lock = upload == null ? locks.requested(call, resolved) : locks.allowed(call, upload.lock());
@@ -111,6 +116,17 @@ final class Target {
           "Objects are files, so a key such as 'a' cannot exist beside 'a/b' or the directory 'a/': delete one, or choose another key");
     }
     return now;
+  }
+
+  /** Makes the commit depend on the present object, of which the new one is a changed copy. */
+  void replaceOnly(ObjectReply.Found source) throws S3Exception {
+    StoredObject present = StoredObject.of(found);
+    Attr read = StoredObject.require(source).attr();
+    if (present == null || present.attr().inode() != read.inode()) {
+      throw S3Error.CONDITIONAL_REQUEST_CONFLICT.because(
+          "The object changed during the request: try again");
+    }
+    dependsOnPresent = true;
   }
 
   long bucket() {
@@ -203,7 +219,9 @@ final class Target {
     try {
       Attr file =
           commit.run(
-              preconditions.restrictsChange() && old != null ? all.ifUnchanged(old.attr()) : all);
+              (dependsOnPresent || preconditions.restrictsChange()) && old != null
+                  ? all.ifUnchanged(old.attr())
+                  : all);
       if (versioned) {
         response
             .headers()

@@ -1,11 +1,14 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.client.CommitOptions;
+import dev.ashlar.client.Guard;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
@@ -49,11 +52,13 @@ record Uploads(Storage storage) {
   private static final String PARTS = "/p";
 
   /**
+   * @param bucket the inode of the bucket that it is for
    * @param area the inode of the hidden bucket
    * @param prefix the upload's key in it
    * @param policy the policy of the object and its parts
    */
   record Upload(
+      long bucket,
       long area,
       String prefix,
       String id,
@@ -75,7 +80,7 @@ record Uploads(Storage storage) {
     }
 
     StageOptions partOptions(long modifiedNs) {
-      return StageOptions.DEFAULT.withPolicy(policy).withModified(modifiedNs);
+      return StageOptions.DEFAULT.withMode(0600).withPolicy(policy).withModified(modifiedNs);
     }
   }
 
@@ -152,22 +157,26 @@ record Uploads(Storage storage) {
       Map<String, String> fields = node == null ? Map.of() : Xattrs.read(node, Xattrs.DIGEST);
       if (node != null && request.key().equals(fields.get("key"))) {
         String algorithm = fields.getOrDefault("algorithm", "");
-        return new Upload(
-            found.bucket(),
-            prefix,
-            id,
-            node,
-            fields.getOrDefault("policy", "").isEmpty()
-                ? target.policy()
-                : fields.getOrDefault("policy", ""),
-            algorithm.isEmpty() ? null : Algorithm.parse(algorithm),
-            "true".equals(fields.get("composite")));
+        Upload upload =
+            new Upload(
+                target.bucket(),
+                found.bucket(),
+                prefix,
+                id,
+                node,
+                fields.getOrDefault("policy", "").isEmpty()
+                    ? target.policy()
+                    : fields.getOrDefault("policy", ""),
+                algorithm.isEmpty() ? null : Algorithm.parse(algorithm),
+                "true".equals(fields.get("composite")));
+        new Locks(storage).requireLockOf(upload, request);
+        return upload;
       }
     }
     throw missing();
   }
 
-  private static S3Exception missing() {
+  static S3Exception missing() {
     return S3Error.NO_SUCH_UPLOAD.because(
         "The upload does not exist: it was completed or aborted, or has expired");
   }
@@ -216,15 +225,21 @@ record Uploads(Storage storage) {
 
   /** Ends an upload, and frees its parts. */
   void discard(Upload upload) throws IOException {
-    discard(upload.area, upload.prefix);
+    var _ = storage.objects().remove(upload.area, upload.prefix, null);
+    removeParts(upload.area, upload.prefix);
   }
 
+  /** Ends an upload unless a condition has ceased to hold. */
   void discard(long bucket, Summary upload) throws IOException {
-    discard(area(), bucket + "/" + upload.id + "/");
+    Guard conditions = storage.fs().guard();
+    long area = area();
+    String prefix = bucket + "/" + upload.id + "/";
+    if (conditions.attempt(() -> storage.versions().delete(area, prefix, "", null, false))) {
+      removeParts(area, prefix);
+    }
   }
 
-  private void discard(long area, String prefix) throws IOException {
-    var _ = storage.objects().remove(area, prefix, null);
+  private void removeParts(long area, String prefix) throws IOException {
     List<ObjectReply.Item> page;
     do {
       page = storage.objects().list(area, prefix, "", "", Listings.MAX_KEYS);
@@ -259,23 +274,34 @@ record Uploads(Storage storage) {
           if (node == null) {
             String upload = item.key().substring(0, item.key().length() - 1);
             if (!upload.equals(lastUpload[0])) {
-              tryDiscard(area, upload, failures);
+              tryDiscard(area, upload, null, failures);
             }
           } else {
             lastUpload[0] = item.key();
             if (Instant.EPOCH.plusNanos(node.attr().modifiedNs()).isBefore(since)) {
-              tryDiscard(area, item.key(), failures);
+              tryDiscard(area, item.key(), node.attr(), failures);
             }
           }
         });
     return failures;
   }
 
-  /** Records a failure, so that the sweep continues with the next upload. Throws on an outage. */
-  private void tryDiscard(long area, String prefix, Map<String, Exception> failures)
+  /**
+   * Records a failure, so that the sweep continues with the next upload. Throws on an outage.
+   *
+   * @param idle the upload as it was listed, or null if it had ended. It stays if it has changed
+   */
+  private void tryDiscard(
+      long area, String prefix, @Nullable Attr idle, Map<String, Exception> failures)
       throws AshlarException {
     try {
-      discard(area, prefix);
+      Calls.Action<AshlarException> end =
+          idle == null
+              ? () -> storage.objects().prune(area, prefix)
+              : () -> storage.objects().remove(area, prefix, idle);
+      if (Calls.attempt(end, ErrorCode.EXISTS)) {
+        removeParts(area, prefix);
+      }
     } catch (IOException | RuntimeException e) {
       if (e instanceof AshlarException known && Retry.isOutage(known)) {
         throw known;

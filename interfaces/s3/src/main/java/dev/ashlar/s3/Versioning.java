@@ -32,11 +32,10 @@ record Versioning(Storage storage) {
 
   void put(Call call) throws IOException {
     XmlElement document = call.document("VersioningConfiguration", Call.SMALL_DOCUMENT_BYTES);
-    if ("Enabled".equals(document.optional("MfaDelete"))) {
+    if (!document.texts("MfaDelete").stream().allMatch("Disabled"::equals)) {
       throw Routes.unsupported("MfaDelete");
     }
-    if (!document.all("ExcludedPrefixes").isEmpty()
-        || "true".equals(document.optional("ExcludeFolders"))) {
+    if ("true".equals(document.optional("ExcludeFolders"))) {
       throw Routes.unsupported("Excluding objects from versioning");
     }
     String status = document.required("Status");

@@ -2,6 +2,7 @@ package dev.ashlar.maintenance.site;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.ObjectReply;
@@ -113,7 +114,12 @@ final class SiteKeys {
     for (ExportedKey key : wanted.values()) {
       String id = key.key().id();
       ExportedKey other = present.get(id);
-      if (other == null ? create(key) : isSame(key, other)) {
+      if (key.limits().noBypass() && to.fs.featureLevel() < FeatureLevel.GOVERNANCE_RIGHT) {
+        lacks.add(
+            "the S3 key "
+                + id
+                + ", which could bypass governance mode there: run 'ashlar upgrade' there");
+      } else if (other == null ? create(key) : isSame(key, other)) {
         shared.add(id);
       } else {
         lacks.add(

@@ -179,7 +179,7 @@ public final class LockService {
   }
 
   /** Puts the clock and the longest terms into the log ahead of a new object, if they are due. */
-  private void refreshForDefaultRetention() {
+  public void refreshForDefaultRetention() {
     if (!anyBucketHasLock()) {
       return;
     }

@@ -4,6 +4,7 @@ import static dev.ashlar.master.state.Footprint.NONE;
 
 import dev.ashlar.master.state.Footprint.JournalWait;
 import dev.ashlar.master.state.posix.CommandTargets;
+import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
@@ -165,7 +166,7 @@ public final class Footprints {
           NONE.recalling(targets -> targets.key(m.bucket(), m.key())).awaiting(MAY_DELETE);
       case ObjectCommand.Delete m ->
           NONE.recalling(targets -> targets.key(m.bucket(), m.key())).awaiting(MAY_DELETE);
-      case ObjectCommand.SetVersioning m -> attributes(m.bucket(), "");
+      case ObjectCommand.SetVersioning m -> attributes(m.bucket(), BucketXattrs.VERSIONING);
       case ObjectCommand.SetLifecycle m ->
           attributes(m.bucket(), "").needingSpace(m.rules().length > 0);
       case ObjectCommand.SetBucketLock m -> tree(m.bucket(), true);

@@ -214,7 +214,7 @@ class OldVersionsTest {
 
   @Test
   void lookupTellsWhenADirectoryAboveAnObjectWasLastMoved() {
-    start(FeatureLevel.LATEST);
+    start(FeatureLevel.VERSIONED_FILE_COMMANDS - 1);
     w.touch(w.mkdir(w.mkdir(bucket, "a"), "b"), "f");
     done(w.ask(new Command.Rename(bucket, "a", bucket, "c", false, false)));
     var find =
@@ -258,10 +258,11 @@ class OldVersionsTest {
 
   @Test
   void oldVersionChangesNeitherThroughAnEarlierWriterNorThroughAHardLink() {
-    start(FeatureLevel.LATEST);
+    start(FeatureLevel.VERSIONED_FILE_COMMANDS - 1);
     long lease = ((MasterReply.Opened) w.ask(new Command.AcquireLease(file))).epoch();
     long outside = w.touch(top, "outside");
     w.ask(new Command.HardLink(outside, bucket, "linked"));
+    w.raiseLevel(FeatureLevel.LATEST);
 
     for (String key : List.of("k", "linked")) {
       w.ask(
@@ -294,11 +295,12 @@ class OldVersionsTest {
 
   @Test
   void oldVersionWithManyNamesCannotChange() {
-    start(FeatureLevel.LATEST);
+    start(FeatureLevel.VERSIONED_FILE_COMMANDS - 1);
     long outside = w.touch(top, "outside");
     for (int i = 0; i < 100; i++) {
       w.ask(new Command.HardLink(outside, bucket, "link" + i));
     }
+    w.raiseLevel(FeatureLevel.LATEST);
     w.ask(new ObjectCommand.Remove(bucket, "link0", CommitFiles.Condition.ANY));
     refused(ErrorCode.PERMISSION, w.ask(new Command.AcquireLease(outside)));
   }

@@ -24,14 +24,16 @@ import software.amazon.awssdk.services.s3.S3Client;
 final class FixtureVersions {
   private static final String BUCKET = "bucket";
   private static final Instant UNTIL = Instant.parse("2200-01-01T00:00:00Z");
-  private static final KeyLimits LIMITS = new KeyLimits("a/", true, UNTIL.toEpochMilli(), "7:8");
+  private static final KeyLimits LIMITS =
+      new KeyLimits("a/", true, UNTIL.toEpochMilli(), "7:8", false);
 
   private FixtureVersions() {}
 
   private static S3Client connect(AshlarFileSystem fs, S3Gateway gateway, String key)
       throws IOException {
     return S3GatewayTest.connect(
-        "127.0.0.1:" + gateway.port(), fs.accessKeys().create(key, List.of(), false));
+        "127.0.0.1:" + gateway.port(),
+        fs.accessKeys().create(key, List.of(), false, KeyLimits.NONE));
   }
 
   /** Takes the cluster's address. */

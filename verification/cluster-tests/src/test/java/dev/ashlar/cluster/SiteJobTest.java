@@ -160,7 +160,7 @@ class SiteJobTest extends SiteJobs {
     String trusted = "replicate --job " + job + second.trustedTarget() + " ";
     try (AshlarFileSystem one = first.connectAsAdmin();
         AshlarFileSystem two = second.connectAsAdmin()) {
-      KeyLimits limits = new KeyLimits("anna/", true, 0, "");
+      KeyLimits limits = new KeyLimits("anna/", true, 0, "", false);
       one.accessKeys().add(key("ANNA", "backup"), "secret", limits);
       one.accessKeys().add(key("GONE", "gone"), "secret", KeyLimits.NONE);
       one.accessKeys().add(key("CLASH", "clash"), "secret", KeyLimits.NONE);

@@ -18,6 +18,12 @@ public sealed interface ObjectCommand extends Command.Extension {
    */
   String CONTENT_VERSION = "ashlar.content-version";
 
+  /**
+   * The permissions that new objects and their directories lack from feature level 8, unless their
+   * directory has a default ACL. Others can still pass through to the directories that they own.
+   */
+  int UMASK = 0066;
+
   /** The extended attribute of a directory that goes away with its last object. */
   String IMPLICIT = "user.s3-implicit";
 

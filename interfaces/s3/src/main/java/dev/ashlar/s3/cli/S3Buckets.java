@@ -26,7 +26,7 @@ final class S3Buckets {
     String root = S3Command.root(in);
     try (Connection connection = Connection.open(in)) {
       AshlarFileSystem fs = connection.fs();
-      var _ = fs.mkdir(fs.mkdirs(root, 0755).inode(), name, 0755);
+      var _ = fs.objects(root).createBucket(fs.mkdirs(root, 0755).inode(), name);
       in.terminal()
           .out()
           .println("Created the bucket " + name + " in " + in.terminal().printable(root) + ".");

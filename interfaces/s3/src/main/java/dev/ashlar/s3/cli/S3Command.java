@@ -100,6 +100,11 @@ public final class S3Command extends CompoundCommand {
             "create a bucket; for versioning or object lock, use an S3 client",
             S3Buckets::create,
             root),
+        Action.withExitCode(
+            "bucket close NAME",
+            "close a bucket's files to all users but their owners; S3 access stays as it is",
+            BucketClosing::run,
+            root),
         Action.of("bucket list", "list the buckets", S3Buckets::list, root, json),
         Action.of(
             "key create NAME",
@@ -112,6 +117,9 @@ public final class S3Command extends CompoundCommand {
             CommandOptions.flag(
                 "no-delete",
                 "the key cannot delete or overwrite data; with versioning, it can add delete markers"),
+            CommandOptions.flag(
+                "bypass-governance",
+                "the key may delete versions, and shorten their retention, in governance mode"),
             CommandOptions.value(
                 "expires", "TIME", "the key stops working after this duration, or at this date"),
             CommandOptions.value(

@@ -9,6 +9,7 @@ import dev.ashlar.cli.command.TextTable;
 import dev.ashlar.cli.internal.LockOptions;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AccessKeys;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.s3.S3Names;
@@ -59,11 +60,12 @@ final class S3Keys {
             "--bucket: '" + bucket + "' is not the name of a bucket; " + S3Names.BUCKET_RULE);
       }
     }
-    KeyLimits limits = limits(in);
+    KeyLimits wanted = limits(in);
     String id = in.text("access-key", "");
     String secret = givenSecret(in);
     try (Connection connection = Connection.open(in)) {
       AccessKeys keys = connection.fs().accessKeys();
+      KeyLimits limits = supported(wanted, connection.fs().featureLevel(), in);
       if (secret != null && keys.list().stream().anyMatch(key -> key.id().equals(id))) {
         throw new FailedException(
             "There is already a key with the id " + id + ": see 'ashlar s3 key list'");
@@ -93,6 +95,25 @@ final class S3Keys {
         out.println("The key expires at " + Instant.ofEpochMilli(limits.expiresMs()) + ".");
       }
     }
+  }
+
+  /** During a rolling upgrade, the masters cannot yet store that a key lacks the right. */
+  private static KeyLimits supported(KeyLimits wanted, int level, Invocation in) {
+    if (!wanted.noBypass() || level >= FeatureLevel.GOVERNANCE_RIGHT) {
+      return wanted;
+    }
+    var limits =
+        new KeyLimits(
+            wanted.prefix(), wanted.noDelete(), wanted.expiresMs(), wanted.owner(), false);
+    if (limits.bypassesGovernance() && !in.has("read-only")) {
+      in.terminal()
+          .err()
+          .println(
+              "ashlar s3: this key can bypass governance mode, like every key below feature level "
+                  + FeatureLevel.GOVERNANCE_RIGHT
+                  + ". Replace it after 'ashlar upgrade'");
+    }
+    return limits;
   }
 
   /** Returns null without --access-key. No argument has the secret, since others can see those. */
@@ -134,7 +155,12 @@ final class S3Keys {
                     .toSeconds()
                 * 1000
             : 0;
-    return new KeyLimits(prefix, in.has("no-delete"), expiresMs, owner);
+    boolean bypass = in.has("bypass-governance");
+    if (bypass && (in.has("no-delete") || in.has("read-only"))) {
+      throw new UsageException(
+          "--bypass-governance cannot be combined with --no-delete or --read-only");
+    }
+    return new KeyLimits(prefix, in.has("no-delete"), expiresMs, owner, !bypass);
   }
 
   /** The limits that a key has, by the names of their JSON fields. */
@@ -157,8 +183,19 @@ final class S3Keys {
     fields.put("readOnly", key.readOnly());
     fields.put("created", created(key));
     fields.put("accessKey", key.id());
+    fields.put("bypassGovernance", bypasses(key, limits));
     fields.putAll(fields(limits));
     return fields;
+  }
+
+  private static boolean bypasses(AccessKey key, KeyLimits limits) {
+    return !key.readOnly() && limits.bypassesGovernance();
+  }
+
+  private static String access(AccessKey key, KeyLimits limits) {
+    return key.readOnly()
+        ? "read-only"
+        : bypasses(key, limits) ? "read-write,bypass-governance" : "read-write";
   }
 
   private static String created(AccessKey key) {
@@ -184,7 +221,7 @@ final class S3Keys {
                     List.of(
                         Terminal.harmless(key.name()),
                         Terminal.harmless(key.id()),
-                        key.readOnly() ? "read-only" : "read-write",
+                        access(key, limits.getOrDefault(key.id(), KeyLimits.NONE)),
                         created(key),
                         key.buckets().isEmpty()
                             ? "(all)"

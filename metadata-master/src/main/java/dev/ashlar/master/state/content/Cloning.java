@@ -24,7 +24,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import java.util.List;
 
 /** Applies a {@link CloneRange}: a file range comes to share the chunks of a source range. */
-record Cloning(Changes c, CloneRange m) {
+public record Cloning(Changes c, CloneRange m) {
   /** Below level 4, the extents in one step of a clone that need not be atomic. */
   private static final int LEVEL_2_STEP = 2_048;
 
@@ -77,6 +77,32 @@ record Cloning(Changes c, CloneRange m) {
     }
     StepwiseEdit.start(c, change, source(), version);
     return new MasterReply.Done();
+  }
+
+  /** Whether the rest of this log entry has room to clone a whole file. Spends that budget. */
+  public static boolean tryReserve(Changes c, Attr source) {
+    new LeaseTable(c).requireIdle(source.inode());
+    c.spend(ContentChanges.migrationCost(c, source.inode(), c.budget()));
+    c.spend(
+        new VersionScan(c, source.inode(), source.version(), 0, source.size()).cost(c.budget()));
+    return c.budget() > 0 && !Origin.isFrozen(c, source.inode());
+  }
+
+  /**
+   * Gives an empty file the content and the modification time of another, after {@link
+   * #tryReserve}. The command cannot be refused afterwards.
+   */
+  public static void fill(Changes c, long inode, Attr source) {
+    var whole =
+        new CloneRange(inode, 0, 0, source.inode(), source.version(), 0, source.size(), true);
+    ExtentView.Page page =
+        new ExtentView(c)
+            .page(source.inode(), source.version(), 0, source.size(), Integer.MAX_VALUE - 1);
+    Attr filled = new Cloning(c, whole).copy(Inodes.file(c, inode), page).attr();
+    c.putAttr(
+        Inodes.file(c, inode),
+        Attrs.content(
+            filled, filled.size(), filled.version(), source.modifiedNs(), filled.changedNs()));
   }
 
   /** The end of a prefix that usually fits into one entry, with the extents that it replaces. */

@@ -2,11 +2,14 @@ package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.namespace.Acls;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.object.ArchiveGuard;
 import dev.ashlar.master.state.object.ObjectWrite;
+import dev.ashlar.master.state.object.VersionWrite;
+import dev.ashlar.master.state.object.VersionedKey;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
@@ -37,6 +40,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,6 +52,9 @@ public final class FileNamer {
   private final Changes c;
   private final DirectoryEntries names;
   private final LeaseTable leases;
+
+  /** A directory outside of all versioned buckets, which spares a pack's other files the search. */
+  private long unversioned;
 
   /** The deepest directory of a name that exists, and those that must be created below it. */
   private record Parents(InodeRow existing, List<String> missing) {}
@@ -120,12 +127,30 @@ public final class FileNamer {
     if (object == null) {
       new ArchiveGuard(c).requireChangeable(directory, name.name());
     }
-    if (object != null && object.keepsReplaced()) {
+    VersionWrite version = object != null ? object : fileVersion(parents, name);
+    if (version != null && version.keepsReplaced()) {
       ProtectionGuard.requireSnapshotsIntact(c, directory, name.name());
     } else if (parents.missing.isEmpty()) {
       ProtectionGuard.requireChangeable(c, directory, name.name());
     }
     return parents.existing;
+  }
+
+  /** Returns null unless the name belongs to a gateway's commit, or lies in a versioned bucket. */
+  private @Nullable VersionWrite versionWrite(Parents parents, Name name) {
+    ObjectWrite object = ObjectWrite.check(c, name);
+    return object != null ? object : fileVersion(parents, name);
+  }
+
+  private @Nullable VersionWrite fileVersion(Parents parents, Name name) {
+    long directory = parents.existing.attr().inode();
+    List<String> below = Stream.concat(parents.missing.stream(), Stream.of(name.name())).toList();
+    VersionedKey key = directory == unversioned ? null : VersionedKey.find(c, directory, below);
+    if (key == null) {
+      unversioned = directory;
+      return null;
+    }
+    return key.replacement();
   }
 
   /** Refuses unless the quotas admit a file of so many allocated bytes under a checked name. */
@@ -137,15 +162,15 @@ public final class FileNamer {
     if (Quotas.any(c)) {
       Parents parents = resolve(name);
       long directory = parents.existing.attr().inode();
-      ObjectWrite object = ObjectWrite.check(c, name);
+      VersionWrite object = versionWrite(parents, name);
       EntryRow replaced = parents.missing.isEmpty() ? c.entry(directory, name.name()) : null;
       // An old version leaves the quotas within its bucket, and stays in the others.
       Set<Long> keeping = Set.of();
       Quotas quotas = new Quotas(c);
       if (object != null && object.keepsReplaced()) {
-        keeping = Quotas.above(c, name.parent()).keySet();
+        keeping = Quotas.above(c, object.bucket()).keySet();
         quotas.requireNewFile(
-            name.parent(), Set.of(), object.addedDirectories(), null, file, bytes);
+            object.bucket(), Set.of(), object.addedDirectories(), null, file, bytes);
       } else if (replaced != null) {
         new LinkedFiles(c).requireUnlink(directory, name.name());
       }
@@ -266,7 +291,7 @@ public final class FileNamer {
 
   /** Links a file under a checked name, replacing any file of that name. */
   private void link(long inode, Name name) {
-    ObjectWrite object = ObjectWrite.check(c, name);
+    VersionWrite object = versionWrite(resolve(name), name);
     if (object == null) {
       replace(inode, name);
     } else {
@@ -304,7 +329,12 @@ public final class FileNamer {
    * @param implicit whether the directory exists only for the objects below it
    */
   public long mkdir(Command.Mkdir mkdir, boolean implicit) {
-    long directory = new Namespace(c, names).mkdir(mkdir).attr().inode();
+    int mode = implicit ? Acls.objectMode(c, mkdir.parent(), mkdir.mode()) : mkdir.mode();
+    long directory =
+        new Namespace(c, names)
+            .mkdir(new Command.Mkdir(mkdir.parent(), mkdir.name(), mode, mkdir.uid(), mkdir.gid()))
+            .attr()
+            .inode();
     if (implicit) {
       new Attributes(c).store(directory, ObjectCommand.IMPLICIT, new byte[0]);
     }

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.access.Grants;
+import dev.ashlar.master.state.object.Drafts;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -252,6 +253,7 @@ public final class Holds {
         recall(next.hold, epoch);
       }
     }
+    new Drafts(c).finishIfClosed(inode);
   }
 
   /**
@@ -283,6 +285,7 @@ public final class Holds {
     c.delete(key(held.inode, hold));
     c.delete(Grants.key(held.inode, hold));
     c.delete(key(Table.CLIENT_HOLDS, hold));
+    new Drafts(c).finishIfClosed(held.inode);
     new FileContents(c).deleteIfUnused(held.inode);
   }
 

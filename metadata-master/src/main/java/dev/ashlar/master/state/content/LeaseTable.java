@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.access.Grants;
+import dev.ashlar.master.state.object.Drafts;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows.WriterPolicy;
@@ -54,7 +55,10 @@ public record LeaseTable(Changes c) {
     }
   }
 
-  /** Refuses a frozen file, and a file of a store that the sender may not change. */
+  /**
+   * Refuses a frozen file, a file of a store that the sender may not change, and a version of an
+   * object.
+   */
   void requireWritable(long inode) {
     if (Origin.isFrozen(c, inode)) {
       throw new Refusal(
@@ -62,6 +66,7 @@ public record LeaseTable(Changes c) {
           Inodes.path(c, inode) + ": is a snapshot of a volume and cannot be written: copy it");
     }
     new StoreGuard(c).requireWritable(inode);
+    new Drafts(c).admitWriter(inode);
   }
 
   long open(long inode, long client) {

@@ -2,6 +2,7 @@ package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
+import dev.ashlar.master.state.object.Drafts;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.Inodes;
@@ -53,7 +54,9 @@ public final class WriterCommands {
     if (existing == null) {
       Command.Mknod file =
           new Command.Mknod(m.parent(), m.name(), m.mode(), m.uid(), m.gid(), m.policy());
-      return opened(make(file), client, List.of());
+      long inode = make(file);
+      new Drafts(c).admitWriter(inode);
+      return opened(inode, client, List.of());
     }
     if (m.exclusive() || existing.type() == FileType.SYMLINK) {
       throw exists(m.parent(), m.name());

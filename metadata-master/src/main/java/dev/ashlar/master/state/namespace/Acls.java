@@ -12,6 +12,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.ObjectCommand;
 import org.jspecify.annotations.Nullable;
 
 /** Stores and inherits access control lists. They have no effect below feature level 4. */
@@ -63,6 +64,13 @@ public final class Acls {
             row.attr(),
             new Command.SetAttr(inode, Command.SetAttr.MODE, mode, 0, 0, 0, 0),
             c.nowNs()));
+  }
+
+  /** The mode of a new S3 object or folder. As in POSIX, a default list replaces the umask. */
+  public static int objectMode(Tables t, long directory, int requested) {
+    return t.level() >= FeatureLevel.PRIVATE_OBJECTS && find(t, directory, Acl.DEFAULT) == null
+        ? requested & ~ObjectCommand.UMASK
+        : requested;
   }
 
   /** Gives a new inode the default list of its directory, limited by the mode that it has. */

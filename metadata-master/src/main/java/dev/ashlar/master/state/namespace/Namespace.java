@@ -2,6 +2,8 @@ package dev.ashlar.master.state.namespace;
 
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.object.ObjectLocks;
+import dev.ashlar.master.state.object.VersionedKey;
+import dev.ashlar.master.state.object.VersionedMove;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
@@ -107,7 +109,7 @@ public record Namespace(Changes c, DirectoryEntries names) {
           "inode " + h.inode() + ": a staged file gets its name from a commit");
     }
     requireFreeName(h.parent(), h.name());
-    names.add(h.parent(), h.name(), h.inode());
+    VersionedMove.link(c, names, row, h);
     return attr(h.inode());
   }
 
@@ -118,7 +120,10 @@ public record Namespace(Changes c, DirectoryEntries names) {
           ErrorCode.IS_DIRECTORY, Inodes.path(c, u.parent(), u.name()) + ": is a directory");
     }
     ProtectionGuard.requireChangeable(c, u.parent(), u.name());
-    names.remove(u.parent(), u.name(), entry);
+    VersionedKey key = VersionedKey.find(c, u.parent(), u.name());
+    if (key == null || !key.hide(names)) {
+      names.remove(u.parent(), u.name(), entry);
+    }
     return new Done();
   }
 
@@ -185,11 +190,15 @@ public record Namespace(Changes c, DirectoryEntries names) {
       requireNotBelow(r.newParent(), source.inode());
     }
     ProtectionGuard.requireMovable(c, r.parent(), r.name(), source);
+
     EntryRow target = c.entry(r.newParent(), r.newName());
     if (r.exchange()) {
       return exchange(r, source);
     }
-    if (target == null || !r.noReplace()) {
+    VersionedMove versions = new VersionedMove(c, r, source.inode());
+    if (versions.keepsReplaced()) {
+      ProtectionGuard.requireSnapshotsIntact(c, r.newParent(), r.newName());
+    } else if (target == null || !r.noReplace()) {
       ProtectionGuard.requireChangeable(c, r.newParent(), r.newName());
     }
     if (target != null) {
@@ -201,17 +210,25 @@ public record Namespace(Changes c, DirectoryEntries names) {
         return new Done(); // both names are links to the same file, for which POSIX does nothing
       }
       requireReplaceable(r, source, target);
+    }
+    versions.run(names, () -> move(r, source));
+    return new Done();
+  }
+
+  private void move(Command.Rename r, EntryRow source) {
+    EntryRow target = c.entry(r.newParent(), r.newName());
+    if (target != null) {
       names.remove(r.newParent(), r.newName(), target);
     }
     Schedules.beforeRename(
         c, r.newParent(), r.newName(), target == null ? 0 : target.inode(), source.inode());
     names.move(r.parent(), r.name(), source, r.newParent(), r.newName());
-    return new Done();
   }
 
   private MasterReply exchange(Command.Rename r, EntryRow source) {
     EntryRow target = Inodes.entry(c, r.newParent(), r.newName());
     ProtectionGuard.requireMovable(c, r.newParent(), r.newName(), target);
+    VersionedMove.requireExchangeable(c, r);
     if (target.type() == FileType.DIRECTORY) {
       requireNotBelow(r.parent(), target.inode());
     }

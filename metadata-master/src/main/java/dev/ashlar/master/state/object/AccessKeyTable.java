@@ -23,6 +23,9 @@ public final class AccessKeyTable {
 
   record Row(AccessKey key, String secret) {}
 
+  /** The value of KEY_LIMITS for a key with the right to bypass governance mode. */
+  private record BypassingRow(String prefix, boolean noDelete, long expiresMs, String owner) {}
+
   private AccessKeyTable() {}
 
   static void create(Changes c, ObjectCommand.CreateAccessKey m) {
@@ -64,7 +67,12 @@ public final class AccessKeyTable {
               + " bytes, and its owner is UID:GID");
     }
     create(c, m.key());
-    c.put(Table.KEY_LIMITS.key(m.key().key().id()), limits);
+    c.put(
+        Table.KEY_LIMITS.key(m.key().key().id()),
+        limits.noBypass() && c.level() >= FeatureLevel.GOVERNANCE_RIGHT
+            ? limits
+            : new BypassingRow(
+                limits.prefix(), limits.noDelete(), limits.expiresMs(), limits.owner()));
   }
 
   public static void remove(Changes c, String id) {

@@ -1,12 +1,14 @@
 package dev.ashlar.master.state.object;
 
 import dev.ashlar.master.state.content.FileNamer;
+import dev.ashlar.master.state.namespace.Acls;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.object.VersionChain.Entry;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.DirectorySettings;
 import dev.ashlar.master.state.tree.LinkedFiles;
 import dev.ashlar.master.state.tree.ProtectionGuard;
@@ -14,6 +16,7 @@ import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
@@ -55,6 +58,7 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
             && (!m.onlyOld() || (target != null && KeyPath.isDeleted(c, target.inode())));
     objects.require(m.condition(), named ? path.object(c, !m.version().isEmpty()) : null, m.key());
     if (named && target != null) {
+
       deleteUnversioned(m, path, target);
     }
     return new ObjectReply.Deleted(m.version(), false);
@@ -74,6 +78,7 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
     }
     ProtectionGuard.requireChangeable(c, parent, name);
     if (!target.isDirectory()) {
+      ObjectWrite.requireOwnVersions(c, BucketSettings.NONE, path);
       new LinkedFiles(c).requireUnlink(parent, name);
     } else {
       objects.unmark(target.inode());
@@ -189,8 +194,18 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
   private boolean guardsOldVersions(KeyPath path, long directory) {
     return BucketTable.of(c, path.bucket()).isVersioned()
         && !VersionChain.isReserved(path.names())
-        && ((Inodes.existing(c, directory).attr().mode() & 0777) != 0755
+        && (isNarrowerThanNew(Inodes.existing(c, directory))
             || c.bytes(Inodes.xattrKey(directory, Acl.ACCESS)) != null);
+  }
+
+  private boolean isNarrowerThanNew(InodeRow directory) {
+    int mode = directory.attr().mode() & 0777;
+    if (c.level() < FeatureLevel.PRIVATE_OBJECTS) {
+      return mode != 0755;
+    }
+    Acl inherited = Acls.find(c, directory.parent(), Acl.DEFAULT);
+    int fresh = 0755 & (inherited == null ? ~ObjectCommand.UMASK : inherited.mode());
+    return mode != fresh && mode != 0755;
   }
 
   private boolean isImplicit(long directory) {

@@ -69,6 +69,10 @@ public final class ObjectLocks {
     }
   }
 
+  static boolean hasOrHad(Tables t, long inode) {
+    return !row(t, inode).equals(NONE);
+  }
+
   public static boolean isLocked(Tables t, long inode) {
     Row row = row(t, inode);
     return row.lock.legalHold() || row.isRetained(t);

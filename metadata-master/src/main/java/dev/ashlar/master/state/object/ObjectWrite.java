@@ -2,6 +2,7 @@ package dev.ashlar.master.state.object;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import dev.ashlar.master.state.namespace.Acls;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
@@ -39,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  * gateways cannot skip this. {@link #check} changes nothing, and {@link #link} cannot fail after
  * it.
  */
-public final class ObjectWrite {
+public final class ObjectWrite implements VersionWrite {
   /** Bounds the work of copying extended attributes. */
   private static final int MAX_XATTRS = 128;
 
@@ -55,14 +56,10 @@ public final class ObjectWrite {
     settings = BucketTable.of(c, name.parent());
     KeyPath path = path(c, name);
     replaced = path.target();
-    if (replaced != null && xattrKeys(replaced).size() > MAX_XATTRS) {
-      throw new Refusal(
-          ErrorCode.INVALID,
-          Inodes.path(c, replaced.inode())
-              + ": has more than "
-              + MAX_XATTRS
-              + " extended attributes to keep. Remove some, or delete it first");
+    if (replaced != null) {
+      var _ = xattrKeys(c, replaced);
     }
+    requireOwnVersions(c, settings, path);
     ObjectLocks.requireValid(requestedLock(name));
     if (settings.lock() == null && !requestedLock(name).equals(ObjectLock.NONE)) {
       throw ObjectLocks.notEnabled();
@@ -84,6 +81,17 @@ public final class ObjectWrite {
 
   public static boolean isMarked(Tables t, Name name) {
     return t.level() >= FeatureLevel.OBJECT_VERSIONS && name.isObject();
+  }
+
+  /** Refuses a gateway whose root makes the objects of a versioned bucket look like another's. */
+  static void requireOwnVersions(Changes c, BucketSettings settings, KeyPath path) {
+    VersionedKey other =
+        settings.isVersioned() || path.wantsDirectory()
+            ? null
+            : VersionedKey.find(c, path.deepestDirectory(), List.of());
+    if (other != null) {
+      throw other.refusal("only a gateway whose --root contains that bucket keeps its versions");
+    }
   }
 
   static void requireUnreserved(BucketSettings settings, KeyPath path) {
@@ -138,16 +146,19 @@ public final class ObjectWrite {
         0);
   }
 
-  /** Whether the replaced file becomes an old version. */
+  @Override
+  public long bucket() {
+    return name.parent();
+  }
+
+  @Override
   public boolean keepsReplaced() {
     return supersession != null && supersession.keepsCurrent();
   }
 
-  /** The directories that keeping the replaced file adds. */
+  @Override
   public int addedDirectories() {
-    return supersession != null && supersession.keepsCurrent()
-        ? supersession.missingDirectories()
-        : 0;
+    return supersession == null ? 0 : supersession.addedDirectories();
   }
 
   /** Whether the new file may be locked at once, and so must not keep a writer. */
@@ -155,7 +166,7 @@ public final class ObjectWrite {
     return settings.lock() != null;
   }
 
-  /** Runs the step that replaces any file at the name with the new one, and what belongs to it. */
+  @Override
   public void link(DirectoryEntries entries, long inode, Runnable plainLink) {
     Map<String, byte[]> kept = replaced == null ? Map.of() : keptXattrs(replaced);
     if (supersession != null) {
@@ -177,6 +188,8 @@ public final class ObjectWrite {
               c.nowNs()));
       c.delete(Inodes.xattrKey(inode, Acl.ACCESS)); // inherited from the directory
       kept.forEach((xattr, value) -> c.put(Inodes.xattrKey(inode, xattr), value));
+    } else {
+      makePrivate(inode);
     }
     if (supersession != null) {
       supersession.stamp(inode);
@@ -186,14 +199,42 @@ public final class ObjectWrite {
     }
   }
 
-  private List<byte[]> xattrKeys(Attr file) {
-    return c.keys(Table.XATTRS.key(file.inode()), MAX_XATTRS + 1);
+  private void makePrivate(long inode) {
+    InodeRow row = Inodes.existing(c, inode);
+    int mode = Acls.objectMode(c, row.parent(), row.attr().mode());
+    if (mode != row.attr().mode()) {
+      c.putAttr(
+          row,
+          Attrs.set(row.attr(), new SetAttr(inode, SetAttr.MODE, mode, 0, 0, 0, 0), c.nowNs()));
+    }
+  }
+
+  private static List<byte[]> xattrKeys(Changes c, Attr file) {
+    List<byte[]> keys = c.keys(Table.XATTRS.key(file.inode()), MAX_XATTRS + 1);
+    if (keys.size() > MAX_XATTRS) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          Inodes.path(c, file.inode())
+              + ": has more than "
+              + MAX_XATTRS
+              + " extended attributes to keep. Remove some, or delete it first");
+    }
+    return keys;
+  }
+
+  /** All extended attributes of a file, which must not have too many to copy in one log entry. */
+  static Map<String, byte[]> xattrs(Changes c, Attr file) {
+    Map<String, byte[]> all = new TreeMap<>();
+    xattrKeys(c, file)
+        .forEach(key -> all.put(Keys.name(key, 1), Objects.requireNonNull(c.bytes(key))));
+    c.spend(all.size());
+    return all;
   }
 
   /** All but those that belong to the old content, or that the commit sets. */
   private Map<String, byte[]> keptXattrs(Attr file) {
     Map<String, byte[]> kept = new TreeMap<>();
-    for (byte[] key : xattrKeys(file)) {
+    for (byte[] key : xattrKeys(c, file)) {
       String xattr = Keys.name(key, 1);
       if (!xattr.startsWith(ObjectCommand.XATTR_PREFIX)
           && !BucketXattrs.UNLISTED.contains(xattr)

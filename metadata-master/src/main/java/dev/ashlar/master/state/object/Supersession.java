@@ -114,6 +114,11 @@ final class Supersession {
     return archived != null;
   }
 
+  /** The directories that keeping the current version adds. */
+  int addedDirectories() {
+    return keepsCurrent() ? missingDirectories() : 0;
+  }
+
   int missingDirectories() {
     return chain.archive().missing();
   }
@@ -125,6 +130,7 @@ final class Supersession {
           entry.directory(), entry.name(), Inodes.entry(c, entry.directory(), entry.name()));
     }
     if (archived != null) {
+      new Drafts(c).cutOff(archived.attr().inode(), chain.path().bucket());
       if (c.level() >= FeatureLevel.BUCKET_HISTORY) {
         new LeaseTable(c).end(archived.attr().inode()); // its writer would change the old version
       }
@@ -141,6 +147,20 @@ final class Supersession {
 
   /** Makes the file that now has the key the newest version. */
   void stamp(long inode) {
+    stamp(c, inode, newestId, suspended);
+  }
+
+  /** The same for a file that got the key in an earlier command. */
+  static void stamp(Changes c, BucketSettings settings, VersionChain chain, long inode) {
+    Entry newest = chain.newestOld();
+    stamp(
+        c,
+        inode,
+        newest == null ? Long.MAX_VALUE : Math.max(2, newest.version().id()),
+        settings.versioning() == BucketSettings.Versioning.SUSPENDED && chain.oldNull() == null);
+  }
+
+  private static void stamp(Changes c, long inode, long newestId, boolean isNull) {
     InodeRow row = Inodes.existing(c, inode);
     Attr attr = row.attr();
     long id = Math.min(ObjectVersion.idOf(attr), newestId - 1);
@@ -149,7 +169,7 @@ final class Supersession {
         Attrs.content(attr, attr.size(), attr.version(), attr.modifiedNs(), Long.MAX_VALUE - id));
     c.put(
         Inodes.xattrKey(inode, ObjectVersion.XATTR),
-        new ObjectVersion(id, suspended, false, false).toBytes());
+        new ObjectVersion(id, isNull, false, false).toBytes());
   }
 
   ObjectVersion addDeleteMarker(DirectoryEntries entries) {

@@ -8,6 +8,8 @@ import dev.ashlar.master.state.object.VersionPlace;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.FileType;
@@ -47,7 +49,10 @@ public record CommandTargets(
 
   public void attribute(long inode, String xattr) {
     inodes.add(inode);
-    if (xattr.equals(Attributes.POLICY)) {
+    if (xattr.equals(BucketXattrs.VERSIONING)
+        && t.level() >= FeatureLevel.VERSIONED_FILE_COMMANDS) {
+      tree(inode);
+    } else if (xattr.equals(Attributes.POLICY)) {
       subtrees.add(inode);
     }
   }

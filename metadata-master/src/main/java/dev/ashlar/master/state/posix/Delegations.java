@@ -4,6 +4,7 @@ import dev.ashlar.master.state.PosixLogCommand;
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.namespace.Acls;
 import dev.ashlar.master.state.namespace.Namespace;
+import dev.ashlar.master.state.object.VersionedKey;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -139,8 +140,8 @@ public final class Delegations {
   }
 
   /**
-   * A directory that would inherit an ACL or a quota is not delegated, because clients do not
-   * predict those.
+   * A directory that would inherit an ACL, a quota or versioning is not delegated, because clients
+   * do not predict those.
    */
   PosixReply.Delegated delegate(long client, PosixCommand.Delegate m, Namespace namespace) {
     c.requireLevel(FeatureLevel.DELEGATIONS, "Delegating a directory");
@@ -154,6 +155,7 @@ public final class Delegations {
         || Holds.isRecalled(c, m.hold())
         || Acls.find(c, parent, Acl.DEFAULT) != null
         || !Quotas.above(c, parent).isEmpty()
+        || VersionedKey.covers(c, parent)
         || SnapshotFence.covers(c, parent)) {
       return new PosixReply.Delegated(namespace.mkdir(m.directory()).attr(), 0, "");
     }

@@ -42,8 +42,12 @@ public final class BucketXattrs {
    */
   public static final String MERGED = ObjectCommand.XATTR_PREFIX + "merged";
 
+  /** Marks a new file in a versioned bucket that is still open, and so is no version yet. */
+  public static final String DRAFT = "ashlar.draft";
+
   /** The masters do not list these, and do not count them as changes of a tree. */
-  public static final Set<String> UNLISTED = Set.of(ObjectLock.XATTR, TAGGED, MOVED, COPY_NOTE);
+  public static final Set<String> UNLISTED =
+      Set.of(ObjectLock.XATTR, TAGGED, MOVED, COPY_NOTE, DRAFT);
 
   public static final Set<String> PUBLIC_ACCESS = Set.of(POLICY, ACL);
   public static final Set<String> SETTINGS =

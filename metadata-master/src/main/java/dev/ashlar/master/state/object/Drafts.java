@@ -1,0 +1,125 @@
+package dev.ashlar.master.state.object;
+
+import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.names.BucketXattrs;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.message.ObjectVersion;
+import java.util.List;
+
+/**
+ * The files in versioned buckets that are still being written. Only those can change in place.
+ *
+ * <pre>
+ * new or empty --opened for writing--> draft --closed by all--> version
+ * </pre>
+ *
+ * <p>A version has an id and the default retention of its bucket. A draft that is closed while it
+ * is empty stays a new file, because many programs create a file in one step and fill it in
+ * another.
+ */
+public record Drafts(Changes c) {
+  /** The most hard links of a file that are searched for a name in a bucket. */
+  private static final int MAX_LINKS = 64;
+
+  /** Refuses to write to a version in place. Makes a new file in a versioned bucket a draft. */
+  public void admitWriter(long inode) {
+    InodeRow file = c.level() < FeatureLevel.VERSIONED_FILE_COMMANDS ? null : c.inode(inode);
+    if (file == null || file.parent() == 0 || isDraft(inode)) {
+      return;
+    }
+    admitWriter(file.attr(), file.parent(), file.name());
+    if (file.attr().links() > 1) {
+      for (byte[] link : c.keys(Table.LINKS.key(inode), MAX_LINKS)) {
+        if (!c.reads().isExhausted()) {
+          admitWriter(file.attr(), Keys.number(link, 1), Keys.name(link, 2));
+        }
+      }
+    }
+  }
+
+  private void admitWriter(Attr file, long directory, String name) {
+    VersionedKey key = VersionedKey.find(c, directory, name);
+    if (key == null) {
+      return;
+    }
+    key.requireValid();
+    VersionChain.Entry current = key.current();
+    if (current != null && !isNew(file) && !key.isDisposable(current)) {
+      throw key.refusal(
+          "a write in place would destroy its present version: replace the file instead, as 'ashlar put' and 'mv' do");
+    }
+    var _ = key.replacement(); // fails now if the version could not be stored later
+    mark(file.inode());
+  }
+
+  /** Whether a file has no content, and has never been a version. */
+  boolean isNew(Attr file) {
+    return file.size() == 0
+        && VersionChain.stored(c, file.inode()).id() == 0
+        && !KeyPath.hasDigest(c, file.inode());
+  }
+
+  boolean isDraft(long inode) {
+    return c.level() >= FeatureLevel.VERSIONED_FILE_COMMANDS && c.bytes(key(inode)) != null;
+  }
+
+  private static byte[] key(long inode) {
+    return Inodes.xattrKey(inode, BucketXattrs.DRAFT);
+  }
+
+  private void mark(long inode) {
+    c.put(key(inode), new byte[0]);
+  }
+
+  /** Makes a file that has just got its name the next version, as soon as nobody has it open. */
+  void begin(long inode) {
+    if (KeyPath.isRegularFile(Inodes.existing(c, inode).attr())) {
+      c.delete(Inodes.xattrKey(inode, ObjectVersion.XATTR));
+      mark(inode);
+      finishIfClosed(inode);
+    }
+  }
+
+  /** Call when a lease, a hold, a journal or an edit of a file has ended. It cannot fail. */
+  public void finishIfClosed(long inode) {
+    if (!isDraft(inode)
+        || c.lease(inode) != null
+        || Holds.isHeld(c, inode)
+        || c.isBeingEdited(inode)
+        || Journals.openOf(c, inode) != null) {
+      return;
+    }
+    c.delete(key(inode));
+    InodeRow file = Inodes.existing(c, inode);
+    EntryRow entry = c.entry(file.parent(), file.name());
+    if (entry != null && entry.inode() == inode && !isNew(file.attr())) {
+      VersionedKey key = VersionedKey.locate(c, file.parent(), List.of(file.name()));
+      if (key != null && key.isValid()) {
+        Supersession.stamp(c, key.settings(), key.chain(), inode);
+        retain(inode, key.bucket());
+        c.spendReads();
+      }
+    }
+  }
+
+  /** Ends a draft that becomes an old version while it is open. */
+  void cutOff(long inode, long bucket) {
+    if (isDraft(inode)) {
+      c.delete(key(inode));
+      retain(inode, bucket);
+    }
+  }
+
+  private void retain(long inode, long bucket) {
+    ObjectLocks.lockNew(c, inode, ObjectLock.NONE, bucket);
+  }
+}

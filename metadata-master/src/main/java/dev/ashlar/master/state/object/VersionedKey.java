@@ -1,0 +1,172 @@
+package dev.ashlar.master.state.object;
+
+import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.master.state.posix.Delegations;
+import dev.ashlar.master.state.posix.LockTable;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.internal.names.BucketXattrs;
+import dev.ashlar.protocol.message.BucketSettings;
+import dev.ashlar.protocol.message.ObjectRequest;
+import dev.ashlar.protocol.message.ObjectVersion;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A name in a bucket with versioning, which a file command replaces or removes. Such a command has
+ * the effect of the S3 request that does the same.
+ *
+ * <p>The holder of a tree lock is exempt. It restores or replicates the history itself, or removes
+ * the whole bucket.
+ *
+ * @param names lead from the bucket to the entry
+ */
+public record VersionedKey(Changes c, long bucket, List<String> names) {
+  /** Returns null unless the sender of the command must keep the versions of this entry. */
+  public static @Nullable VersionedKey find(Changes c, long directory, List<String> names) {
+    VersionedKey key = locate(c, directory, names);
+    // A delegation in a bucket is older than this rule, and its operations are acknowledged.
+    return key == null
+            || LockTable.holdsTree(c, directory)
+            || Delegations.covering(c, directory).isPresent()
+        ? null
+        : key;
+  }
+
+  public static @Nullable VersionedKey find(Changes c, long directory, String name) {
+    return find(c, directory, List.of(name));
+  }
+
+  /** Whether the sender of the command must keep the versions of a directory's files. */
+  public static boolean covers(Changes c, long directory) {
+    return find(c, directory, List.of()) != null;
+  }
+
+  /** Like {@link #find}, whoever sends the command. */
+  static @Nullable VersionedKey locate(Changes c, long directory, List<String> names) {
+    if (c.level() < FeatureLevel.VERSIONED_FILE_COMMANDS) {
+      return null;
+    }
+    Deque<String> key = new ArrayDeque<>(names);
+    int levels = 0;
+    for (InodeRow at = c.inode(directory); at != null; at = c.inode(at.parent())) {
+      Inodes.requireDepth(c, levels++);
+      if (c.bytes(Inodes.xattrKey(at.attr().inode(), BucketXattrs.VERSIONING)) != null) {
+        return new VersionedKey(c, at.attr().inode(), List.copyOf(key));
+      }
+      key.addFirst(at.name());
+    }
+    return null;
+  }
+
+  /** Whether S3 can name a file here. Its limit on keys also bounds the work of each method. */
+  boolean isValid() {
+    return !VersionChain.isReserved(names)
+        && FileNames.toBytes(String.join("/", names)).length <= ObjectRequest.MAX_KEY_BYTES;
+  }
+
+  void requireValid() {
+    if (!isValid()) {
+      throw refusal(
+          "cannot have versions, because its key has more than "
+              + ObjectRequest.MAX_KEY_BYTES
+              + " bytes, or a part that starts with "
+              + ObjectVersion.RESERVED
+              + ": choose another name");
+    }
+  }
+
+  BucketSettings settings() {
+    return BucketTable.of(c, bucket);
+  }
+
+  VersionChain chain() {
+    c.reads().count(4 * names.size());
+    return VersionChain.forCommand(c, KeyPath.of(c, bucket, names, false));
+  }
+
+  /** The current version, if the entry is an object. */
+  VersionChain.@Nullable Entry current() {
+    return isValid() ? chain().current() : null;
+  }
+
+  /** Whether versioning is suspended and the file is the version "null", which S3 replaces too. */
+  boolean isDisposable(VersionChain.Entry current) {
+    return settings().versioning() == BucketSettings.Versioning.SUSPENDED
+        && current.version().isNull();
+  }
+
+  /**
+   * Turns the object into an old version behind a delete marker. Returns false if there is none.
+   */
+  public boolean hide(DirectoryEntries entries) {
+    if (current() == null) {
+      return false;
+    }
+    Supersession supersession = new Supersession(c, settings(), chain());
+    supersession.run(entries);
+    var _ = supersession.addDeleteMarker(entries);
+    return true;
+  }
+
+  /** Checks that a new file can take this name. */
+  public Replacement replacement() {
+    requireValid();
+    return new Replacement(this);
+  }
+
+  /** Keeps the current version, if there is one, and gives its name to the next. */
+  public static final class Replacement implements VersionWrite {
+    private final VersionedKey key;
+    private final Supersession supersession;
+
+    private Replacement(VersionedKey key) {
+      this.key = key;
+      supersession = new Supersession(key.c, key.settings(), key.chain());
+    }
+
+    @Override
+    public long bucket() {
+      return key.bucket;
+    }
+
+    @Override
+    public boolean keepsReplaced() {
+      return supersession.keepsCurrent();
+    }
+
+    @Override
+    public int addedDirectories() {
+      return supersession.addedDirectories();
+    }
+
+    @Override
+    public void link(DirectoryEntries entries, long inode, Runnable plainLink) {
+      supersession.run(entries);
+      plainLink.run();
+      new Drafts(key.c).begin(inode);
+    }
+  }
+
+  Refusal refusal(String problem) {
+    return refusal(ErrorReason.VERSIONED, problem);
+  }
+
+  Refusal refusal(ErrorReason reason, String problem) {
+    return new Refusal(
+        ErrorCode.PERMISSION,
+        reason,
+        "",
+        Inodes.path(c, bucket, String.join("/", names))
+            + ": is in a bucket with versioning, and "
+            + problem);
+  }
+}

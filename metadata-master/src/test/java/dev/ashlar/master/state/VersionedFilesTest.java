@@ -1,0 +1,241 @@
+package dev.ashlar.master.state;
+
+import static dev.ashlar.master.state.StateFixture.attr;
+import static dev.ashlar.master.state.StateFixture.done;
+import static dev.ashlar.master.state.StateFixture.opened;
+import static dev.ashlar.master.state.StateFixture.refused;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.object.AccessKeyTable;
+import dev.ashlar.master.state.object.KeyPath;
+import dev.ashlar.master.state.object.ObjectLocks;
+import dev.ashlar.master.state.object.VersionChain;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.AccessKey;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BucketSettings;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.KeyLimits;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.PosixReply;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** File commands in buckets with versioning. */
+class VersionedFilesTest {
+  private StateFixture w;
+  private long bucket;
+  private long group;
+
+  private void start(int level) {
+    w = new StateFixture(new MemoryStore(), "rs-2-1", level).withGroup();
+    group = w.group(w.firstDisks());
+    bucket = w.mkdir(Attr.ROOT, "bucket");
+    done(w.ask(new ObjectCommand.SetVersioning(bucket, true)));
+  }
+
+  private void retainByDefault() {
+    done(
+        w.ask(
+            new ObjectCommand.SetBucketLock(
+                bucket, new BucketSettings.DefaultRetention(ObjectLock.Mode.COMPLIANCE, 1, 0))));
+  }
+
+  private long file(long parent, String name) {
+    return w.file(parent, name, 1, group);
+  }
+
+  private VersionChain.Entry find(String key, String version) {
+    return w.tables(t -> VersionChain.of(t, KeyPath.of(t, bucket, key)).find(version));
+  }
+
+  private String idOf(String key) {
+    return find(key, "").version().name();
+  }
+
+  private boolean isLocked(long inode) {
+    return w.tables(t -> ObjectLocks.isLocked(t, inode));
+  }
+
+  private Message rename(long parent, String name, long newParent, String newName) {
+    return w.ask(new Command.Rename(parent, name, newParent, newName, false, false));
+  }
+
+  private static void refusedFor(ErrorReason reason, Message reply) {
+    assertEquals(reason, assertInstanceOf(Failure.class, reply).exception().reason());
+  }
+
+  /** Stores a sparse file as 'ashlar put' does. */
+  private long put(String name) {
+    MasterReply.Opened staged =
+        opened(w.ask(new Command.Stage(bucket, 0644, 0, 0, "", 0, new long[0])));
+    long inode = staged.attr().inode();
+    var file =
+        new CommitFiles.File(
+            new CommitFiles.Leased(inode, staged.epoch(), ExtentCommand.LATEST, true),
+            List.of(),
+            7,
+            5,
+            CommitFiles.Name.of(bucket, name, true));
+    assertInstanceOf(
+        ExtentReply.FilesCommitted.class,
+        w.ask(
+            new CommitFiles(
+                inode,
+                staged.epoch(),
+                0,
+                List.of(),
+                List.of(file),
+                ExtentCommand.Allocation.NONE)));
+    return inode;
+  }
+
+  @Test
+  void replacedRemovedAndMovedFilesStayAsVersions() throws IOException {
+    start(FeatureLevel.LATEST);
+    long first = file(bucket, "k");
+    String firstId = idOf("k");
+    assertNotEquals("null", firstId);
+    long second = put("k");
+    String secondId = idOf("k");
+    long third = file(Attr.ROOT, "outside");
+    done(rename(Attr.ROOT, "outside", bucket, "k"));
+    String thirdId = idOf("k");
+    done(rename(bucket, "k", bucket, "moved"));
+    String movedId = idOf("moved");
+    done(w.ask(new Command.Unlink(bucket, "moved")));
+
+    assertEquals(first, find("k", firstId).attr().inode());
+    assertEquals(second, find("k", secondId).attr().inode());
+    assertEquals(third, find("moved", movedId).attr().inode());
+    Attr clone = find("k", thirdId).attr();
+    assertEquals(5, clone.modifiedNs());
+    assertEquals(
+        find("moved", movedId).attr().size(),
+        (long) w.tables(t -> new ExtentView(t).usage(clone).allocatedBytes()));
+    assertTrue(find("k", "").version().deleteMarker());
+    assertTrue(find("moved", "").version().deleteMarker());
+
+    retainByDefault();
+    assertTrue(isLocked(put("locked")));
+    MasterReply.Opened draft = w.create(bucket, "draft");
+    attr(w.ask(new Command.Truncate(draft.attr().inode(), draft.epoch(), 9, 0)));
+    var key =
+        new ObjectCommand.CreateAccessKey(
+            new AccessKey("ID", "name", List.of(), false, 0), "secret");
+    done(w.ask(new ObjectCommand.CreateLimitedKey(key, new KeyLimits("", false, 0, "", true))));
+    String record = System.getProperty("ashlar.record");
+    if (record != null) {
+      RecordedLog.write(Path.of(record), new MetadataState(), w.log);
+    }
+  }
+
+  @Test
+  void changesThatCannotLeaveAVersionAreRefused() {
+    start(FeatureLevel.LATEST);
+    long directory = w.mkdir(bucket, "d");
+    long file = file(directory, "k");
+    refusedFor(ErrorReason.VERSIONED, w.ask(new Command.AcquireLease(file)));
+    refusedFor(ErrorReason.VERSIONED, w.ask(new Command.Truncate(file, 0, 0, 0)));
+    refusedFor(
+        ErrorReason.VERSIONED, w.ask(new Command.Create(directory, "k", 0644, 0, 0, false, "")));
+    refusedFor(ErrorReason.NEEDS_COPY, w.ask(new Command.HardLink(file, Attr.ROOT, "link")));
+    refusedFor(ErrorReason.NEEDS_COPY, rename(bucket, "d", bucket, "e"));
+    refusedFor(ErrorReason.NEEDS_COPY, rename(bucket, "d", Attr.ROOT, "e"));
+    w.touch(bucket, "other");
+    refusedFor(
+        ErrorReason.VERSIONED,
+        w.ask(new Command.Rename(directory, "k", bucket, "other", false, true)));
+    done(rename(Attr.ROOT, "bucket", Attr.ROOT, "renamed"));
+  }
+
+  @Test
+  void newFileIsLockedOnceAllHaveClosedIt() {
+    start(FeatureLevel.LATEST);
+    retainByDefault();
+    long file = w.touch(bucket, "k");
+    assertFalse(isLocked(file), "an empty file can still be filled");
+    long lease = ((PosixReply.Granted) w.ask(new PosixCommand.OpenClientLease())).token();
+    var open =
+        new PosixCommand.HoldFile(
+            new PosixCommand.Hold(lease, 1), file, PosixCommand.LeaseWish.IF_FREE, 0, new long[0]);
+    long epoch = opened(w.ask(open)).epoch();
+    attr(w.ask(new Command.Truncate(file, epoch, 9, 0)));
+    done(w.ask(new Command.ReleaseLease(file, epoch)));
+    assertNotEquals(0, opened(w.ask(open)).epoch(), "its writer gets the lease again");
+    assertFalse(isLocked(file));
+    done(w.ask(new PosixCommand.CloseClientLease(lease)));
+    assertTrue(isLocked(file));
+    refusedFor(ErrorReason.OBJECT_LOCKED, w.ask(new Command.Unlink(bucket, "k")));
+    assertTrue(isLocked(put("k")));
+    assertTrue(isLocked(file));
+  }
+
+  @Test
+  void fileThatIsRemovedWhileOpenIsLockedToo() {
+    start(FeatureLevel.LATEST);
+    retainByDefault();
+    MasterReply.Opened open = w.create(bucket, "k");
+    long file = open.attr().inode();
+    attr(w.ask(new Command.Truncate(file, open.epoch(), 9, 0)));
+    done(w.ask(new Command.Unlink(bucket, "k")));
+    assertTrue(isLocked(file));
+    refused(ErrorCode.PERMISSION, w.ask(new Command.Truncate(file, open.epoch(), 0, 0)));
+  }
+
+  @Test
+  void suspendedVersioningReplacesOnlyTheNullVersion() {
+    start(FeatureLevel.LATEST);
+    long kept = file(bucket, "k");
+    done(w.ask(new ObjectCommand.SetVersioning(bucket, false)));
+    refusedFor(ErrorReason.VERSIONED, w.ask(new Command.AcquireLease(kept)));
+    long replaced = put("k");
+    assertEquals("null", idOf("k"));
+    attr(w.ask(new Command.Truncate(replaced, 0, 1, 0)));
+    put("k");
+    assertNull(w.tables(t -> t.inode(replaced)));
+    assertTrue(w.exists(kept));
+  }
+
+  @Test
+  void directoriesInABucketAreNotDelegated() {
+    start(FeatureLevel.LATEST);
+    long lease = ((PosixReply.Granted) w.ask(new PosixCommand.OpenClientLease())).token();
+    var delegate =
+        new PosixCommand.Delegate(
+            new PosixCommand.Hold(lease, 1), new Command.Mkdir(bucket, "d", 0755, 0, 0));
+    assertEquals(0, ((PosixReply.Delegated) w.ask(delegate)).end());
+  }
+
+  @Test
+  void level7KeepsNoVersionsAndNoGovernanceLimit() {
+    start(FeatureLevel.VERSIONED_FILE_COMMANDS - 1);
+    long file = file(bucket, "k");
+    done(w.ask(new Command.Unlink(bucket, "k")));
+    assertNull(w.tables(t -> t.inode(file)));
+    var key =
+        new ObjectCommand.CreateAccessKey(
+            new AccessKey("ID", "name", List.of(), false, 0), "secret");
+    done(w.ask(new ObjectCommand.CreateLimitedKey(key, new KeyLimits("", false, 0, "", true))));
+    assertEquals(List.of(KeyLimits.NONE), w.tables(AccessKeyTable::limits).limits());
+  }
+}
