@@ -13,6 +13,7 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
@@ -83,9 +84,9 @@ public final class Restorer {
     if ((whole + "/").startsWith(volumes)) {
       throw new AshlarException(
           ErrorCode.INVALID,
-          "Volumes are restored one by one: use 'ashlar volume rollback NAME@"
-              + snapshot.name()
-              + "' or 'ashlar volume clone'");
+          "Volumes are restored one by one: use "
+              + ShellWords.command("ashlar volume rollback NAME@%s", snapshot.name())
+              + " or 'ashlar volume clone'");
     }
     if (ClusterDirectories.closedLength(whole) > 0
         && !whole.startsWith(ClusterDirectories.CSI_CLAIMS + "/")) {

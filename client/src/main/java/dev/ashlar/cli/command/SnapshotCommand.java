@@ -9,6 +9,7 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.LockOptions;
+import dev.ashlar.cli.internal.NameLines;
 import dev.ashlar.cli.internal.ScheduleChange;
 import dev.ashlar.cli.internal.ScheduleText;
 import dev.ashlar.cli.internal.Times;
@@ -95,6 +96,7 @@ public final class SnapshotCommand extends ActionCommand {
             "diff DIR@OLD [NEW]",
             "list what was added, removed, changed and renamed until NEW, or until now",
             SnapshotCommand::diff,
+            NameLines.option(),
             JsonOutput.option()),
         Action.of(
                 "restore DIR@NAME [PATH]",
@@ -237,6 +239,7 @@ public final class SnapshotCommand extends ActionCommand {
   }
 
   private static void diff(Invocation in) throws UsageException, IOException {
+    NameLines.check(in);
     SnapshotOperand old = SnapshotOperand.parse(in.operands().getFirst());
     String newer =
         in.operands().size() < 2
@@ -263,16 +266,10 @@ public final class SnapshotCommand extends ActionCommand {
                       item.type().name().toLowerCase(Locale.ROOT));
               if (json != null) {
                 json.add(changed);
+              } else if (before == null) {
+                NameLines.of(in).print("%-8s ".formatted(changed.change()), changed.path());
               } else {
-                in.terminal()
-                    .out()
-                    .println(
-                        "%-8s %s"
-                            .formatted(
-                                changed.change(),
-                                in.terminal()
-                                    .printable(
-                                        (before == null ? "" : before + " -> ") + changed.path())));
+                NameLines.of(in).print("%-8s ".formatted(changed.change()), before, changed.path());
               }
             });
       }

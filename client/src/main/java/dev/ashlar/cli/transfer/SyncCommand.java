@@ -9,6 +9,7 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.NameLines;
 import dev.ashlar.cli.internal.sync.Counts;
 import dev.ashlar.cli.internal.sync.FileList;
 import dev.ashlar.cli.internal.sync.Filter;
@@ -129,6 +130,7 @@ public final class SyncCommand extends DescribedCommand {
         .addOption("y", "yes", false, "go on even if most of the destination is lost for good")
         .addOption("n", "dry-run", false, "list the changes, and make none")
         .addOption("v", "verbose", false, "list the changes")
+        .addOption(NameLines.option())
         .addOption(
             CommandOptions.value(
                 "bwlimit",
@@ -144,6 +146,7 @@ public final class SyncCommand extends DescribedCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
+    NameLines.check(in);
     List<String> operands = in.operands(2, 2, "a source and a destination");
     boolean down = operands.getFirst().startsWith(REMOTE);
     String local = operands.get(down ? 1 : 0);
@@ -296,7 +299,7 @@ public final class SyncCommand extends DescribedCommand {
       if (in.has("json")) {
         progress.say(line);
       } else {
-        in.terminal().out().println(in.terminal().printable(line));
+        NameLines.of(in).print("", line);
       }
     }
   }
@@ -306,8 +309,7 @@ public final class SyncCommand extends DescribedCommand {
       in.terminal().out().println(Json.compact(s));
       return;
     }
-    in.terminal()
-        .out()
+    (NameLines.of(in).raw() ? in.terminal().err() : in.terminal().out())
         .printf(
             "%s%d copied, %d updated, %d deleted, %d unchanged, %s%s; %s transferred.%n",
             s.dryRun ? "Dry run: " : "",

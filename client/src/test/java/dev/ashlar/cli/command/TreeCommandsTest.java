@@ -74,6 +74,16 @@ class TreeCommandsTest {
   }
 
   @Test
+  void nameCannotForgeALineInAPipeAndIsRawWithNul() throws Exception {
+    file(remote.mkdir(Attr.ROOT, "n", 0755).inode(), "a\nb", "1");
+    assertEquals("a\\u000ab\n", run(new LsCommand(), 0, "/n"));
+    assertEquals("1\t/n/a\\u000ab\n", run(new DuCommand(), 0, "/n/a\nb"));
+    assertEquals("a\nb\0", run(new LsCommand(), 0, "-0", "/n"));
+    assertEquals("/t/d\0/t/f\0/t/l\0/t/d/g\0", run(new LsCommand(), 0, "-R0", "/t"));
+    assertEquals("1\t/n/a\nb\0", run(new DuCommand(), 0, "-0", "/n/a\nb"));
+  }
+
+  @Test
   void jsonIsCompleteEvenIfAnOperandFails() throws Exception {
     assertEquals(
         """

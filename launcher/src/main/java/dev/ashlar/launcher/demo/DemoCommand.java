@@ -60,7 +60,7 @@ public final class DemoCommand extends DescribedCommand {
                   + dir
                   + "; "
                   + ShellWords.command(
-                      "%s down --dir %s", ProgramInfo.COMMAND, cluster.directory().root())
+                      ProgramInfo.commandFormat("down --dir %s"), cluster.directory().root())
                   + " stops it.");
     }
     return good ? ExitCode.GOOD : ExitCode.FAILED;

@@ -418,13 +418,12 @@ public final class LocalCluster {
   }
 
   private String command(String verb) {
-    return ShellWords.command(format(verb), ProgramInfo.COMMAND, directory.root());
+    return ShellWords.command(format(verb), directory.root());
   }
 
-  /** A command for this cluster, with places for the program and the directory. */
+  /** A command for this cluster, with a place for its directory. */
   private String format(String verb) {
-    return "%s "
-        + verb
+    return ProgramInfo.commandFormat(verb)
         + (directory.equals(ClusterDirectory.of(ClusterDirectory.DEFAULT)) ? "" : " --dir %s");
   }
 
@@ -434,7 +433,7 @@ public final class LocalCluster {
         .out()
         .println(
             "  Use it:   "
-                + ShellWords.quote(ProgramInfo.COMMAND)
+                + ProgramInfo.COMMAND
                 + " ls --cluster "
                 + settings.address()
                 + (settings.secure() ? " --credentials " + admin : ""));
@@ -446,16 +445,12 @@ public final class LocalCluster {
                 + (settings.secure() ? " ASHLAR_CREDENTIALS=" + admin : ""));
     String login =
         settings.secure()
-            ? " (log in with " + ShellWords.command("%s console", ProgramInfo.COMMAND) + ")"
+            ? " (log in with " + ShellWords.command(ProgramInfo.commandFormat("console")) + ")"
             : "";
     new LocalHttp(settings)
         .console(credentials().admin())
         .ifPresent(url -> terminal.out().println("  Console:  " + url + login));
-    terminal
-        .out()
-        .println(
-            "  Stop it:  "
-                + ShellWords.line(format("down"), ProgramInfo.COMMAND, directory.root()));
+    terminal.out().println("  Stop it:  " + ShellWords.line(format("down"), directory.root()));
     terminal.out().flush();
   }
 
@@ -499,8 +494,7 @@ public final class LocalCluster {
                               + " exited with code "
                               + p.exitValue()
                               + "; "
-                              + ShellWords.command(
-                                  format("up") + " --detach", ProgramInfo.COMMAND, directory.root())
+                              + ShellWords.command(format("up") + " --detach", directory.root())
                               + " restarts it."));
     });
     boolean good = true;

@@ -204,4 +204,16 @@ class FileCommandsTest {
     Shell.Result allowed = cluster.run("nbd", "--listen", "0.0.0.0" + port, "--insecure");
     assertTrue(allowed.err().contains("Cannot listen"), allowed.err());
   }
+
+  @Test
+  void listsOfChangesEscapeNamesOrEndThemWithNul() throws IOException {
+    Files.writeString(dir.resolve("a\nb"), "x");
+    fs.mkdirs("/names", 0755);
+    run(0, "snapshot", "create", "/names@empty");
+    assertTrue(run(0, "sync", "-n", dir + "/", "/names").contains("a\\u000ab\n"));
+    assertTrue(run(0, "sync", "-v0", dir + "/", "/names").contains("a\nb\0"));
+    assertTrue(run(0, "snapshot", "diff", "/names@empty").contains("/names/a\\u000ab\n"));
+    assertTrue(run(0, "snapshot", "diff", "-0", "/names@empty").contains("/names/a\nb\0"));
+    run(2, "ls", "-0", "--json", "/names");
+  }
 }

@@ -13,4 +13,11 @@ public final class ProgramInfo {
   static final String MAIN_CLASS = "dev.ashlar.launcher.Main";
 
   private ProgramInfo() {}
+
+  /**
+   * A format for ShellWords that starts with {@link #COMMAND}, which the start script has quoted.
+   */
+  public static String commandFormat(String arguments) {
+    return COMMAND.replace("%", "%%") + " " + arguments;
+  }
 }
