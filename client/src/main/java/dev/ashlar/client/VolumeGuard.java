@@ -55,6 +55,11 @@ public final class VolumeGuard {
     location = null;
   }
 
+  /** The inode of the volume directory, or 0 if there is none that the credentials can reach. */
+  public long directory() throws AshlarException {
+    return location().directory;
+  }
+
   public boolean isVolumeDirectory(long inode) throws AshlarException {
     return location().directory == inode;
   }

@@ -46,6 +46,11 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   }
 
   @Override
+  public long volumeDirectory() throws AshlarException {
+    return volumes.directory();
+  }
+
+  @Override
   public void protectVolumes(long parent, String name) throws AshlarException {
     volumes.check(parent, name);
   }
@@ -135,6 +140,11 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   @Override
   public void requireUnlocked(String path, long file) throws AshlarException {
     new ObjectLocks(fs).requireUnlocked(path, file);
+  }
+
+  @Override
+  public boolean isVersionedBucket(long directory) throws AshlarException {
+    return new BucketView(fs).isVersioned(directory);
   }
 
   @Override

@@ -41,6 +41,15 @@ public interface RemoteFiles extends RemoteNames {
   /** Gives a copy the extended attributes that its maker may set, but no settings of a bucket. */
   default void copyXattrs(long source, long copy, int mode) throws AshlarException {}
 
+  /** See {@link dev.ashlar.client.VolumeGuard#directory}. */
+  default long volumeDirectory() throws AshlarException {
+    return 0;
+  }
+
+  default boolean isVersionedBucket(long directory) throws AshlarException {
+    return false;
+  }
+
   /** The extended attributes that {@link FileAttributes#isCopied}. */
   default Map<String, byte[]> xattrs(long inode) throws AshlarException {
     return Map.of();

@@ -39,11 +39,13 @@ sealed class ClusterSyncTree implements SyncTree permits UserRestore.Tree {
   private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
 
   private final ClusterFiles files;
+  private final VolumeLogs volumes;
   private final Put put;
   private final RemoteTree tree;
 
   ClusterSyncTree(ClusterFiles files, Put put, Tasks tasks) {
     this.files = files;
+    volumes = new VolumeLogs(files);
     this.put = put;
     tree = new RemoteTree(files, tasks, new Targets(List.of()));
   }
@@ -82,6 +84,12 @@ sealed class ClusterSyncTree implements SyncTree permits UserRestore.Tree {
   @Override
   public boolean isTemporary(String name) {
     return TemporaryFiles.isTemporary(name);
+  }
+
+  @Override
+  public void requireNoVolumes(Node source) throws IOException {
+    volumes.requireOutside(source.parent(), source.path());
+    var _ = volumes.skips(source.attr().inode(), source.path());
   }
 
   @Override

@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 /** Clones files and trees within the cluster. Not thread-safe; {@link Tasks} clone the files. */
 public final class Copy {
   private final RemoteFiles files;
+  private final VolumeLogs volumes;
   private final Tasks tasks;
   private final Progress progress;
   private final List<String> sources;
@@ -42,6 +43,7 @@ public final class Copy {
       boolean recursive,
       boolean replace) {
     this.files = files;
+    volumes = new VolumeLogs(files);
     this.tasks = tasks;
     this.progress = progress;
     this.sources = sources;
@@ -112,7 +114,8 @@ public final class Copy {
   private void operand(String source, Destination to) throws IOException {
     String path = Paths.normalize(source);
     boolean slash = Paths.meansDirectory(source);
-    Attr attr = files.resolve(path, !recursive || slash).attr();
+    MasterReply.Resolved found = files.resolve(path, !recursive || slash);
+    Attr attr = found.attr();
     if (attr.isDirectory()) {
       if (!recursive) {
         throw new FailedException(path + " is a directory; use cp -r to copy it");
@@ -123,7 +126,7 @@ public final class Copy {
     } else if (to.mustBeDirectory() && to.place() != null) {
       throw new FailedException("There is no directory " + to.place().path());
     } else {
-      leaf(path, attr, to.forSource(files, name(source)));
+      leaf(found.parent(), path, attr, to.forSource(files, name(source)));
     }
   }
 
@@ -159,7 +162,10 @@ public final class Copy {
     return new FailedException(source.path() + " cannot be copied into itself");
   }
 
-  private void leaf(String path, Attr attr, Place place) throws IOException {
+  private void leaf(long parent, String path, Attr attr, Place place) throws IOException {
+    if (!volumes.isDirectory(place.parent())) {
+      volumes.requireOutside(parent, path);
+    }
     Get.refuseSpecial(attr, path);
     if (place.holds(files, path, attr)) {
       throw new FailedException(path + " and " + place.path() + " are the same file");
@@ -234,15 +240,20 @@ public final class Copy {
     }
 
     @Override
-    public RemoteTree.Directory enter(TreeWalk.Node directory, RemoteTree.Directory parent)
-        throws IOException {
+    public RemoteTree.@Nullable Directory enter(
+        TreeWalk.Node directory, RemoteTree.Directory parent) throws IOException {
+      boolean amongVolumes =
+          parent.inode() == Attr.ROOT && VolumeFiles.DIRECTORY.equals("/" + directory.name());
+      if (!amongVolumes && volumes.skips(directory.attr().inode(), directory.path())) {
+        return null;
+      }
       return open(directory.attr(), place(directory, parent));
     }
 
     @Override
     public void entry(TreeWalk.Node entry, RemoteTree.Directory parent) throws IOException {
       if (!entry.attr().isDirectory()) {
-        leaf(entry.path(), entry.attr(), place(entry, parent));
+        leaf(entry.parent(), entry.path(), entry.attr(), place(entry, parent));
       }
     }
 

@@ -49,6 +49,7 @@ public final class Get implements AutoCloseable {
   private static final int OWNER_ALL = 0700;
 
   private final RemoteFiles files;
+  private final VolumeLogs volumes;
   private final Tasks tasks;
   private final Progress progress;
   private final @Nullable SalvagingCopy salvaging;
@@ -74,6 +75,7 @@ public final class Get implements AutoCloseable {
   public Get(RemoteFiles files, Tasks tasks, Progress progress, @Nullable SalvagingCopy salvaging) {
     this.salvaging = salvaging;
     this.files = files;
+    volumes = new VolumeLogs(files);
     this.tasks = tasks;
     this.progress = progress;
   }
@@ -86,8 +88,10 @@ public final class Get implements AutoCloseable {
   /** Writes one file's bytes in order. */
   public void stream(String remote, WritableByteChannel target) throws IOException {
     String path = Paths.normalize(remote);
-    Attr attr = files.resolve(path, true).attr();
+    MasterReply.Resolved found = files.resolve(path, true);
+    Attr attr = found.attr();
     requireFile(attr, remote);
+    volumes.requireOutside(found.parent(), path);
     progress.expect(1, attr.size());
     try (FileReader reader = reader(attr, path, true)) {
       content(reader, remote, target);
@@ -133,11 +137,15 @@ public final class Get implements AutoCloseable {
       if (!recursive) {
         throw new FailedException(path + " is a directory; use get -r to copy it");
       }
+      if (volumes.skips(attr.inode(), path)) {
+        return;
+      }
       Path target =
           r.name().isEmpty() || path.endsWith("/..") ? to.path() : to.forSource(Paths.name(path));
       directory(attr, path, target, target.equals(to.path()));
       return;
     }
+    volumes.requireOutside(r.parent(), path);
     if (to.mustBeDirectory() && !to.directory()) {
       throw new FailedException("There is no directory " + to.path());
     }
@@ -177,7 +185,8 @@ public final class Get implements AutoCloseable {
         new TreeWalk.Visitor<>() {
           @Override
           public @Nullable Path enter(TreeWalk.Node directory, Path parent) throws IOException {
-            if (isLoop.test(directory)) {
+            if (isLoop.test(directory)
+                || volumes.skips(directory.attr().inode(), directory.path())) {
               return null;
             }
             Path local = below(parent, directory.name());

@@ -20,9 +20,9 @@ class HistoryTest {
               "volume clone vm@a copy",
               "volume rollback vm@a",
               "volume rename copy web",
-              "cp /.volumes/web /file",
+              "mkdir /file",
               "mv /file /other",
-              "rm /other",
+              "rm -r /other",
               "volume rm vm@a",
               "volume rm web")) {
         cluster.run(command.split(" ", -1)).mustSucceed();

@@ -2,6 +2,8 @@ package dev.ashlar.cluster;
 
 import static dev.ashlar.protocol.access.VolumeFiles.WRITER_ATTRIBUTE;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -13,6 +15,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -98,7 +101,22 @@ class VolumeNamesTest {
     assertRefused("rm /.volumes/saved", "has snapshots");
     assertIntact("a-idle", "live", "saved", "saved@s");
     client.type("write -f 0 1024", "wrote 1024");
-    run("cp /.volumes/saved@s /backup").mustSucceed();
+    Path copy = Path.of(rig.sh("pwd").strip(), "backup");
+    for (String backup :
+        List.of(
+            "cp /.volumes/saved@s /backup",
+            "get /.volumes/saved " + copy,
+            "get /.volumes/saved -",
+            "cat /.volumes/saved",
+            "get -r /.volumes " + copy,
+            "get -r / " + copy,
+            "sync :/ " + copy)) {
+      Shell.Result refused = run(backup);
+      assertEquals(1, refused.exit(), backup);
+      assertTrue(refused.err().contains("'ashlar volume export'"), refused.err());
+    }
+    assertFalse(Files.exists(copy.resolve(".volumes")));
+    run("sync :/ " + copy + " --exclude /.volumes").mustSucceed();
     run("rm /.volumes/a-idle").mustSucceed();
   }
 

@@ -184,15 +184,17 @@ public final class Sync {
   private void pair(TargetDirectory directory, Node source) throws IOException {
     run.backlog.releaseIfOverdue();
     String name = source.name();
+    if (settings.filter().excludes(directory.child(name), source.attr().isDirectory())
+        || run.from.isTemporary(name)) {
+      return;
+    }
+    Node old = directory.unpaired.remove(name);
+    run.from.requireNoVolumes(source);
     if (run.to.isReserved(directory.target, name)
         || (directory.source != null && run.from.isReserved(directory.source, name))) {
       run.progress.warn(source.path() + " was skipped: the cluster reserves its name");
-    } else if (!settings.filter().excludes(directory.child(name), source.attr().isDirectory())
-        && !run.from.isTemporary(name)) {
-      Node old = directory.unpaired.remove(name);
-      if (!source.attr().isDirectory() || !settings.isLoop().test(source)) {
-        visit(directory, name, source, old);
-      }
+    } else if (!source.attr().isDirectory() || !settings.isLoop().test(source)) {
+      visit(directory, name, source, old);
     }
   }
 

@@ -27,6 +27,9 @@ public interface SyncTree {
     return false;
   }
 
+  /** Refuses the directory of the volumes, if it has any, and each file in it. */
+  default void requireNoVolumes(Node source) throws IOException {}
+
   /** Whether a name is that of a file which some transfer has not finished. */
   boolean isTemporary(String name);
 
