@@ -5,6 +5,7 @@ import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.Precondition;
 import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
@@ -55,6 +56,16 @@ public final class Guard {
   /** Adds that a file's content, or a directory's set of entries, is still as in {@code seen}. */
   public Guard unchanged(Attr seen) {
     return and(new Precondition.Unchanged(seen.inode(), seen.version()));
+  }
+
+  /** Adds that a file's content, attributes and name are still as in {@code seen}. */
+  public Guard untouched(Attr seen) {
+    return and(new Precondition.Untouched(seen.inode(), seen.changedNs()));
+  }
+
+  /** Adds that a bucket still has these lifecycle rules. */
+  public Guard lifecycle(ObjectReply.Lifecycle seen) {
+    return and(new Precondition.LifecycleRules(seen.bucket(), seen.revision()));
   }
 
   /** Adds that the snapshot of a directory still exists, and is not another of the same name. */

@@ -259,6 +259,13 @@ public final class ObjectVersions {
     run(new ObjectCommand.SetLegalHold(inode, on));
   }
 
+  /** See {@link ObjectCommand.RetainByDefault}. Below feature level 8 it does nothing. */
+  public void retainByDefault(long inode) throws AshlarException {
+    if (services.level().recentlyAtLeast(FeatureLevel.VERSIONED_FILE_COMMANDS)) {
+      run(new ObjectCommand.RetainByDefault(inode));
+    }
+  }
+
   /** See {@link ObjectCommand.MoveVersion}. */
   public ObjectReply.Placed move(long inode, long directory) throws AshlarException {
     return services

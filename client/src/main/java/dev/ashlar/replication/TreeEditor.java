@@ -185,15 +185,19 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
 
   /** Whether {@link #refusesMove} may be true for any object. */
   boolean mayRefuseMoves() {
-    return versions.mayHaveLocks() || mode == Mode.RESUME;
+    return versions.mayHaveLocks() || versions.keepsHistory() || mode == Mode.RESUME;
   }
 
-  /** Whether object lock keeps an object of the base from moving, also when a transfer resumes. */
+  /**
+   * Whether object lock or its bucket's history keeps an object of the base from moving, also when
+   * a transfer resumes.
+   */
   boolean refusesMove(String basePath, String newPath) throws AshlarException {
     Attr moved = base.entry(basePath).attr();
     return moved.isDirectory()
         ? isHeld(moved) || isHeld(Subtrees.find(fs, SnapshotIds.of(slot, root), newPath))
-        : LockedVersions.changesKey(basePath, newPath) && versions.hasLock(moved.inode());
+        : LockedVersions.changesKey(basePath, newPath)
+            && (versions.hasLock(moved.inode()) || versions.keepsHistoryOf(basePath));
   }
 
   /** Whether a directory of the base is under object lock, or was removed as such. */
@@ -546,6 +550,9 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
         () -> {
           Attr attr = object.object.run();
           attributes.apply(attr, object.metadata, object.before);
+          if (object.content != null) {
+            versions.retain(attr.inode());
+          }
           if (object.link != 0 && find(fs, trash.inode(), Trash.nameOfLink(object.link)) == null) {
             fs.link(attr.inode(), trash.inode(), Trash.nameOfLink(object.link));
           }

@@ -1,6 +1,7 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.BucketView;
 import dev.ashlar.client.Guard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.SnapshotIds;
@@ -62,6 +63,11 @@ public record Trees(AshlarFileSystem fs, World world) {
               @Override
               protected Closeable lockTree(long directory) throws AshlarException {
                 return new TreeLock(fs, directory);
+              }
+
+              @Override
+              protected boolean isVersionedBucket(long directory) throws AshlarException {
+                return new BucketView(fs).isVersioned(directory);
               }
 
               @Override

@@ -145,6 +145,18 @@ final class VersionEditor {
     return true;
   }
 
+  /** Gives a file that a restore has written the default retention of its bucket. */
+  void retain(long inode) throws AshlarException {
+    if (history != null && mayHaveLocks) {
+      fs.objects("/").versions().retainByDefault(inode);
+    }
+  }
+
+  /** Whether a restore must leave an old version wherever it takes a file from its key. */
+  boolean keepsHistory() {
+    return history != null;
+  }
+
   /** Notes that the new state has a file which is there already. */
   void reuseFile(long inode) {
     waiting.remove(inode);

@@ -219,6 +219,11 @@ public final class RmCommand extends FileCommand {
     }
 
     @Override
+    protected boolean isVersionedBucket(long directory) throws AshlarException {
+      return files.isVersionedBucket(directory);
+    }
+
+    @Override
     protected Attr lookup(long parent, String name) throws AshlarException {
       return files.lookup(parent, name);
     }

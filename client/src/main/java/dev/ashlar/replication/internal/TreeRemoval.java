@@ -5,7 +5,6 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply.Entry;
-import dev.ashlar.protocol.message.ObjectVersion;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -31,10 +30,12 @@ public abstract class TreeRemoval implements Subtrees.Visitor, Closeable {
   /** The inodes of the open directories that are no longer in the tree. */
   private final Set<Long> moved = new HashSet<>();
 
-  /** The lock of the top, once the walk has reached the old versions of a bucket. */
+  /** The lock of the top, once the walk has reached a versioned bucket, which it removes whole. */
   private @Nullable Closeable lock;
 
   protected abstract Closeable lockTree(long directory) throws AshlarException;
+
+  protected abstract boolean isVersionedBucket(long directory) throws AshlarException;
 
   protected abstract Attr lookup(long parent, String name) throws AshlarException;
 
@@ -53,6 +54,7 @@ public abstract class TreeRemoval implements Subtrees.Visitor, Closeable {
       throws IOException {
     open.clear();
     open.add(new Link(parent, top));
+    lockIfVersioned(top);
     Subtrees.walk(lister, parent, path, top, this);
   }
 
@@ -65,9 +67,7 @@ public abstract class TreeRemoval implements Subtrees.Visitor, Closeable {
       unlink(parent, path, entry);
       return false;
     }
-    if (lock == null && entry.name().equals(ObjectVersion.DIRECTORY)) {
-      lock = lockTree(open.getFirst().entry.attr().inode());
-    }
+    lockIfVersioned(entry);
     Link next = new Link(parent, entry);
     Optional<Boolean> inPlace = leadsTo(path, entry.attr().inode());
     if (inPlace.orElse(false)) {
@@ -94,6 +94,13 @@ public abstract class TreeRemoval implements Subtrees.Visitor, Closeable {
   public void close() throws IOException {
     try (Closeable _ = lock) {
       lock = null;
+    }
+  }
+
+  /** Without the lock, each removed file would become another old version. */
+  private void lockIfVersioned(Entry directory) throws AshlarException {
+    if (lock == null && isVersionedBucket(directory.attr().inode())) {
+      lock = lockTree(open.getFirst().entry.attr().inode());
     }
   }
 

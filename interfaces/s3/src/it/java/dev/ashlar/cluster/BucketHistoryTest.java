@@ -223,6 +223,23 @@ class BucketHistoryTest extends BucketSites {
   }
 
   @Test
+  void fileCommandsKeepVersionsUntilTheWholeBucketIsRemoved() throws IOException {
+    first.createVersioned(bucket);
+    first.put(bucket, "d/k", 1);
+    first.put(bucket, "-first", 2);
+    first.site.run("mv " + path + "/d/k " + path + "/d/moved");
+    first.site.run("cp " + path + "/-first " + path + "/d/moved");
+    first.site.run("rm -r " + path + "/d");
+    assertEquals(
+        List.of("-first:2", "d/k:1", "d/moved:2", "d/moved:1"),
+        first.s3.listObjectVersions(b -> b.bucket(bucket)).versions().stream()
+            .map(version -> version.key() + ":" + version.size())
+            .toList());
+    first.site.run("rm -r " + path);
+    assertTrue(S3Site.fails(() -> first.s3.headBucket(b -> b.bucket(bucket)), 404));
+  }
+
+  @Test
   void emptyDirectoriesAmongTheOldVersionsDoNotKeepABucket() throws IOException {
     first.createVersioned(bucket);
     try (TreeLock _ = new TreeLock(first.site.fs, inode(first, path))) {

@@ -24,6 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.ObjectLockMode;
 
 @SuppressWarnings("unchecked") // the SDK takes builders as varargs
 class S3LocksTest extends S3Fixture {
@@ -207,6 +208,19 @@ class S3LocksTest extends S3Fixture {
     fails("NoSuchKey", () -> get("d/k", null));
     assertEquals("locked", get("d/k", id));
     fails("AccessDenied", () -> delete("d/k", id));
+  }
+
+  @Test
+  void restoredFileGetsTheDefaultRetention() throws IOException {
+    String id = put("k", "text");
+    var snapshot = fs.snapshots().create(attr("").inode(), "s");
+    fs.rename(attr("").inode(), "k", attr("").inode(), "moved", true, false);
+    String moved = s3.headObject(b -> b.bucket(bucket).key("moved")).versionId();
+    retainForADay("COMPLIANCE");
+    Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), _ -> {});
+    assertEquals(
+        ObjectLockMode.COMPLIANCE, s3.headObject(b -> b.bucket(bucket).key("k")).objectLockMode());
+    assertEquals(List.of("text", "text"), List.of(get("k", id), get("moved", moved)));
   }
 
   @Test

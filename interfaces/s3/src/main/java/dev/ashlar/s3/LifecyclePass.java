@@ -1,6 +1,7 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Guard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -30,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Applies lifecycle rules to one bucket once, page by page. Each deletion is conditional on the
- * listed version, so an object that is written or restored meanwhile stays.
+ * listed version and on the rules, so it does nothing if either has changed meanwhile.
  */
 final class LifecyclePass {
   /**
@@ -55,6 +56,7 @@ final class LifecyclePass {
 
   private final Storage storage;
   private final long bucket;
+  private final Guard underRules;
   private final String name;
   private final List<LifecycleRule> rules;
   private final AtomicLong actionsDone;
@@ -80,6 +82,7 @@ final class LifecyclePass {
             StorageClasses.NONE);
     name = lifecycle.path().substring(slash + 1);
     bucket = lifecycle.bucket();
+    underRules = fs.guard().lifecycle(lifecycle);
     this.actionsDone = actionsDone;
     rules = LifecycleDocument.stored(lifecycle.rules()).rules();
     rules.stream()
@@ -142,13 +145,14 @@ final class LifecyclePass {
 
   private void attempt(Version version, long nowMs) throws IOException {
     try {
-      apply(version, nowMs);
+      underRules.untouched(version.object.attr()).run(() -> apply(version, nowMs));
     } catch (AshlarException e) {
       if (Retry.isOutage(e)) {
         var _ = storage.fs().getattr(bucket); // ends the page, unless only this file is stuck
       }
       boolean expected =
           e.reason() == ErrorReason.OBJECT_LOCKED
+              || e.reason() == ErrorReason.TARGET_CHANGED
               || e.code() == ErrorCode.EXISTS
               || e.code() == ErrorCode.NOT_FOUND;
       if (!expected && failures.size() < MonitorRequest.ReportJob.MAX_FAILURES) {
@@ -248,7 +252,11 @@ final class LifecyclePass {
 
   private ObjectReply.@Nullable Node find(String key, String version, String... xattrs)
       throws AshlarException {
-    return storage.versions().find(name, key, version, List.of(xattrs)).found().object();
+    ObjectReply.Found found = storage.versions().find(name, key, version, List.of(xattrs)).found();
+    if (found.bucket() != bucket) {
+      throw new AshlarException(ErrorCode.NOT_FOUND, "The bucket was renamed");
+    }
+    return found.object();
   }
 
   /** When a directory on the way to a key was last renamed. */
@@ -280,7 +288,7 @@ final class LifecyclePass {
                   upload.key().startsWith(rule.filter().prefix())
                       && LifecycleRule.after(upload.started().toEpochMilli(), rule.abortDays())
                           <= nowMs)) {
-            uploads.discard(bucket, upload);
+            uploads.discard(bucket, upload, underRules);
             actionsDone.incrementAndGet();
           }
         });

@@ -230,8 +230,7 @@ record Uploads(Storage storage) {
   }
 
   /** Ends an upload unless a condition has ceased to hold. */
-  void discard(long bucket, Summary upload) throws IOException {
-    Guard conditions = storage.fs().guard();
+  void discard(long bucket, Summary upload, Guard conditions) throws IOException {
     long area = area();
     String prefix = bucket + "/" + upload.id + "/";
     if (conditions.attempt(() -> storage.versions().delete(area, prefix, "", null, false))) {

@@ -18,6 +18,7 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -113,6 +114,17 @@ record CommandPreparer(
         }
         locks.admit(m);
         yield m;
+      }
+      // Each of these can lead to a new version in a bucket.
+      case Command.Create _,
+          Command.AcquireLease _,
+          Command.Rename _,
+          Command.HardLink _,
+          PosixCommand.CreateHeld _,
+          PosixCommand.HoldFile _,
+          ObjectCommand.RetainByDefault _ -> {
+        locks.refreshForDefaultRetention();
+        yield command;
       }
       // The state machine refuses these commands from a restricted sender.
       case ObjectCommand m when !restricted -> locks.prepare(m);

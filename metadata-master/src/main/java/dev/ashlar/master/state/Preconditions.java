@@ -1,6 +1,7 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.access.CommandGuard;
+import dev.ashlar.master.state.object.LifecycleTable;
 import dev.ashlar.master.state.posix.CommandTargets;
 import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.table.Changes;
@@ -66,6 +67,8 @@ public record Preconditions(Changes c, long client) {
       case Precondition.Leased m -> m.inode();
       case Precondition.Unchanged m -> m.inode();
       case Precondition.Snapshot m -> m.directory();
+      case Precondition.Untouched m -> m.inode();
+      case Precondition.LifecycleRules m -> m.bucket();
     };
   }
 
@@ -86,6 +89,12 @@ public record Preconditions(Changes c, long client) {
         InodeRow row = c.inode(m.inode());
         yield row != null && row.attr().version() == m.version();
       }
+      case Precondition.Untouched m -> {
+        InodeRow row = c.inode(m.inode());
+        yield row != null && row.attr().changedNs() == m.changedNs();
+      }
+      case Precondition.LifecycleRules m ->
+          LifecycleTable.get(c, m.bucket()).revision() == m.revision();
       case Precondition.Snapshot m -> {
         SnapshotRow row = SnapshotRow.byId(c, m.id());
         yield row != null && row.directory() == m.directory() && row.name().equals(m.name());

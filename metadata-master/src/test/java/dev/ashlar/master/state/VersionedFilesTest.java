@@ -14,15 +14,19 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.object.AccessKeyTable;
 import dev.ashlar.master.state.object.KeyPath;
+import dev.ashlar.master.state.object.LifecycleTable;
 import dev.ashlar.master.state.object.ObjectLocks;
 import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
+import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -35,6 +39,7 @@ import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
+import dev.ashlar.protocol.message.Precondition;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -139,6 +144,7 @@ class VersionedFilesTest {
     assertTrue(isLocked(put("locked")));
     MasterReply.Opened draft = w.create(bucket, "draft");
     attr(w.ask(new Command.Truncate(draft.attr().inode(), draft.epoch(), 9, 0)));
+    done(w.ask(new ObjectCommand.RetainByDefault(first)));
     var key =
         new ObjectCommand.CreateAccessKey(
             new AccessKey("ID", "name", List.of(), false, 0), "secret");
@@ -224,6 +230,34 @@ class VersionedFilesTest {
         new PosixCommand.Delegate(
             new PosixCommand.Hold(lease, 1), new Command.Mkdir(bucket, "d", 0755, 0, 0));
     assertEquals(0, ((PosixReply.Delegated) w.ask(delegate)).end());
+  }
+
+  @Test
+  void lifecycleDeletionDependsOnItsRulesAndOnTheTags() {
+    start(FeatureLevel.LATEST);
+    long file = file(bucket, "k");
+    done(w.ask(new ObjectCommand.SetLifecycle(bucket, new byte[1])));
+    var rules =
+        new Precondition.LifecycleRules(
+            bucket, w.tables(t -> LifecycleTable.get(t, bucket).revision()));
+    var untouched = new Precondition.Untouched(file, find("k", "").attr().changedNs());
+    var delete =
+        new ObjectCommand.Delete(
+            bucket, "k", idOf("k"), CommitFiles.Condition.ANY, false, false, ClockReading.NONE);
+    done(w.ask(new Command.SetXattr(file, BucketXattrs.TAGS, new byte[1], false, false)));
+    refusedFor(
+        ErrorReason.TARGET_CHANGED, w.ask(new Command.Guarded(List.of(rules, untouched), delete)));
+    done(w.ask(new ObjectCommand.SetLifecycle(bucket, new byte[0])));
+    refusedFor(ErrorReason.TARGET_CHANGED, w.ask(new Command.Guarded(List.of(rules), delete)));
+    assertTrue(w.exists(file));
+  }
+
+  @Test
+  void recordedLogReplays() throws Exception {
+    try (MemoryStore store = new MemoryStore();
+        WriteTxn txn = store.write()) {
+      RecordedLog.replay("8-versioned-files", new MetadataState(), txn);
+    }
   }
 
   @Test

@@ -6,6 +6,8 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.Precondition;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeRequest;
@@ -63,6 +65,16 @@ public final class GuardScope {
               false,
               ErrorCode.NOT_FOUND);
       case Precondition.Snapshot m -> Calls.orElse(() -> exists(m), false, ErrorCode.NOT_FOUND);
+      case Precondition.Untouched m ->
+          Calls.orElse(
+              () -> masters.getattr(m.inode()).changedNs() == m.changedNs(),
+              false,
+              ErrorCode.NOT_FOUND);
+      case Precondition.LifecycleRules m ->
+          masters
+                  .query(new ObjectRequest.GetLifecycle(m.bucket()), ObjectReply.Lifecycle.class)
+                  .revision()
+              == m.revision();
       case Precondition.Leased _ -> true; // no query tells; the guard has confirmed the lease
     };
   }

@@ -275,6 +275,8 @@ public sealed interface Command {
             RemoveXattr _,
             ExtentCommand.Freeze _,
             ExtentCommand.UnlinkStoreFiles _,
+            ExtentCommand.Transition _,
+            ObjectCommand.Delete _,
             TreeCommand _ ->
             true;
         default -> false;

@@ -130,6 +130,14 @@ public sealed interface ObjectCommand extends Command.Extension {
   @Tag(5200)
   record MoveVersion(long inode, long directory) implements ObjectCommand {}
 
+  /**
+   * Gives a current version that has never had a lock the default retention of its bucket, and
+   * leaves any other file alone. A restore sends it for the files that it has written. It needs
+   * feature level 8. Answered by Done.
+   */
+  @Tag(8200)
+  record RetainByDefault(long inode) implements ObjectCommand {}
+
   /** A default retention from a key with limits, which --max-limited-lock keeps bounding. */
   @Tag(5303)
   record SetLimitedBucketLock(SetBucketLock lock) implements ObjectCommand {}

@@ -22,6 +22,14 @@ public sealed interface Precondition {
   @Tag(4)
   record Snapshot(long directory, String name, long id) implements Precondition {}
 
+  /** Neither the content nor the attributes, the tags or the name of a file have changed. */
+  @Tag(5)
+  record Untouched(long inode, long changedNs) implements Precondition {}
+
+  /** A bucket still has this revision of its lifecycle rules, and they are in force. */
+  @Tag(6)
+  record LifecycleRules(long bucket, long revision) implements Precondition {}
+
   /** Tells a user that this condition does not hold any more. */
   default String failure() {
     return switch (this) {
@@ -29,6 +37,8 @@ public sealed interface Precondition {
           case Named m -> "'" + m.name() + "' was removed, renamed or replaced";
           case Leased m -> "The lease of inode " + m.inode() + " has ended";
           case Unchanged m -> "Inode " + m.inode() + " was changed or removed";
+          case Untouched m -> "Inode " + m.inode() + " was changed, moved or removed";
+          case LifecycleRules _ -> "The lifecycle rules were changed";
           case Snapshot m -> "The snapshot '" + m.name() + "' was removed or replaced";
         }
         + " while this command ran, so the command has stopped; check the present state before you repeat it";

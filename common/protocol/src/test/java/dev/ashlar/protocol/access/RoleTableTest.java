@@ -53,7 +53,7 @@ class RoleTableTest {
       CreateLockedSnapshot LockSnapshot HoldSnapshot ReleaseSnapshot CheckLockTerm ReportJob
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
       CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule MoveVersion Demote Reinstate
-      CreateSnapshotSet PutSiteJob RemoveSiteJob
+      CreateSnapshotSet PutSiteJob RemoveSiteJob RetainByDefault
       """;
   private static final String SCAN =
       """

@@ -255,6 +255,10 @@ public final class CommandGuard {
           throw new Refusal(ErrorCode.INVALID, "The file is in no bucket of these credentials");
         }
       }
+      case ObjectCommand.RetainByDefault m -> {
+        allowOnly(caller.uid() == 0, m);
+        permissions.require(m.inode(), Mode.WRITE);
+      }
       case Command.SetXattr m -> attributes.setXattr(m);
       case Command.RemoveXattr m -> attributes.removeXattr(m);
       case ExtentCommand.SetFilePolicy m ->
@@ -291,6 +295,8 @@ public final class CommandGuard {
       }
       case Precondition.Unchanged m -> permissions.requireUse(m.inode(), Permissions.STAT);
       case Precondition.Snapshot m -> permissions.requireUse(m.directory(), Permissions.STAT);
+      case Precondition.Untouched m -> permissions.requireUse(m.inode(), Permissions.STAT);
+      case Precondition.LifecycleRules m -> permissions.requireUse(m.bucket(), Permissions.STAT);
       case Precondition.Leased _ -> {} // holds only for the caller's own lease
     }
   }

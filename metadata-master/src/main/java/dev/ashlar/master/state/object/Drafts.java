@@ -8,9 +8,11 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.List;
@@ -116,6 +118,19 @@ public record Drafts(Changes c) {
     if (isDraft(inode)) {
       c.delete(key(inode));
       retain(inode, bucket);
+    }
+  }
+
+  /** See {@link ObjectCommand.RetainByDefault}. */
+  void retainRestored(long inode) {
+    c.requireLevel(FeatureLevel.VERSIONED_FILE_COMMANDS, "Locking a restored file");
+    TreeGuard.requireLive(inode);
+    InodeRow file = Inodes.file(c, inode);
+    VersionedKey key = VersionedKey.locate(c, file.parent(), List.of(file.name()));
+    if (key != null && key.current() != null && !ObjectLocks.hasOrHad(c, inode)) {
+      key.chain().keepCurrentId(c);
+      retain(inode, key.bucket());
+      Inodes.noteChange(c, inode);
     }
   }
 
