@@ -95,7 +95,7 @@ final class VolumeCase {
     try (BenchGateway gateway = new BenchGateway(settings, cluster)) {
       jobs.run(gateway);
     }
-    cluster.run("volume", "rm", VOLUME);
+    cluster.run("volume", "rm", VOLUME, "--discard");
   }
 
   private void freshVolume(BenchGateway gateway) throws IOException, InterruptedException {

@@ -40,7 +40,7 @@ final class VolumeSpaceCase {
       out.accept(
           Result.of("volume gateway, overwrites").with("peak-rss-MiB", gateway.peakResidentMib()));
     }
-    cluster.run("volume", "rm", VOLUME);
+    cluster.run("volume", "rm", VOLUME, "--discard");
     thin();
   }
 
@@ -89,7 +89,7 @@ final class VolumeSpaceCase {
               .with("writes", settings.scatteredWrites())
               .with("peak-rss-MiB", gateway.peakResidentMib()));
     }
-    cluster.run("volume", "rm", THIN_VOLUME);
+    cluster.run("volume", "rm", THIN_VOLUME, "--discard");
   }
 
   /** The bytes that the local file system has allocated to the chunk servers. */

@@ -1,6 +1,7 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Guard;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
@@ -71,7 +72,18 @@ public record DirectoryReplica(
 
   @Override
   public void remove(Point snapshot) throws AshlarException {
-    fs.snapshots().delete(directory(), snapshot.name());
+    long directory = directory();
+    guard(directory, snapshot).run(() -> fs.snapshots().delete(directory, snapshot.name()));
+  }
+
+  /** Fails with NOT_FOUND if the name now belongs to another snapshot. A guid of 0 matches any. */
+  private Guard guard(long directory, Point point) throws AshlarException {
+    TreeReply.Snapshot present = fs.snapshots().get(directory, point.name());
+    if (point.guid() != 0 && point.guid() != present.guid()) {
+      throw new AshlarException(
+          ErrorCode.NOT_FOUND, path + "@" + point.name() + " was replaced by another");
+    }
+    return fs.guard().snapshot(present);
   }
 
   @Override
@@ -97,7 +109,8 @@ public record DirectoryReplica(
 
     @Override
     public void lock(Point snapshot, Duration term) throws AshlarException {
-      fs.snapshots().lock(directory(), snapshot.name(), term);
+      long directory = directory();
+      guard(directory, snapshot).run(() -> fs.snapshots().lock(directory, snapshot.name(), term));
     }
 
     @Override

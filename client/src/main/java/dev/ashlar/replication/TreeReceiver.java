@@ -5,6 +5,7 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
@@ -291,8 +292,9 @@ public final class TreeReceiver implements Replica.Receiver {
   private boolean resumeOrUndo(Snapshot left, List<Snapshot> snapshots) throws IOException {
     boolean wasUndoing =
         snapshots.stream()
-            .anyMatch(
-                each -> each.id() > left.id() && each.name().startsWith(Restorer.SAFETY_PREFIX));
+            .anyMatch(each ->
+                each.id() > left.id()
+                    && SnapshotNames.isTimed(Restorer.SAFETY_PREFIX, each.name()));
     // Below feature level 7, others may have written to the directory meanwhile.
     if (!wasUndoing
         && left.guid() == header.transfer()

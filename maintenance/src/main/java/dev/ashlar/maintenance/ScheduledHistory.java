@@ -19,6 +19,7 @@ import dev.ashlar.volume.internal.attachment.Recall;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -47,15 +48,32 @@ interface ScheduledHistory {
 
   /**
    * @param share this schedule's fraction of the cluster's reserve of snapshots
+   * @param listed the snapshots as they were first listed; no later one of the same name is removed
    */
-  record OfDirectory(AshlarFileSystem files, World world, long directory, double share)
+  record OfDirectory(
+      AshlarFileSystem files,
+      World world,
+      long directory,
+      double share,
+      Map<String, Snapshot> listed)
       implements ScheduledHistory {
+    OfDirectory(AshlarFileSystem files, World world, long directory, double share) {
+      this(files, world, directory, share, new HashMap<>());
+    }
+
     @Override
     public List<String> names() throws AshlarException {
-      return files.snapshots().list(directory).stream()
-          .map(Snapshot::name)
-          .filter(ScheduledNames::matches)
-          .toList();
+      List<Snapshot> scheduled =
+          files.snapshots().list(directory).stream()
+              .filter(snapshot -> ScheduledNames.matches(snapshot.name()))
+              .toList();
+      scheduled.forEach(snapshot -> listed.putIfAbsent(snapshot.name(), snapshot));
+      return scheduled.stream().map(Snapshot::name).toList();
+    }
+
+    private Snapshot listed(String name) throws AshlarException {
+      Snapshot known = listed.get(name);
+      return known != null ? known : files.snapshots().get(directory, name);
     }
 
     @Override
@@ -74,7 +92,7 @@ interface ScheduledHistory {
             ErrorCode.TOO_LARGE,
             "The cluster is near its limit of snapshots, and this schedule has its share of the rest");
       }
-      long id = replaced == null ? 0 : files.snapshots().get(directory, replaced).id();
+      long id = replaced == null ? 0 : listed(replaced).id();
       var _ =
           files
               .snapshots()
@@ -89,7 +107,11 @@ interface ScheduledHistory {
 
     @Override
     public void remove(String name) throws AshlarException {
-      files.snapshots().delete(directory, name);
+      var _ =
+          files
+              .guard()
+              .snapshot(listed(name))
+              .attempt(() -> files.snapshots().delete(directory, name));
     }
 
     @Override

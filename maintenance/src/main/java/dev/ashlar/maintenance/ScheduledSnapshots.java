@@ -1,8 +1,10 @@
 package dev.ashlar.maintenance;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Guard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.SnapshotNames;
@@ -28,6 +30,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
@@ -59,6 +62,9 @@ public final class ScheduledSnapshots implements Job {
   private final Map<ScheduleDetails, Long> dueMs = new HashMap<>();
   private final Map<ScheduleDetails, Exception> failures = new HashMap<>();
 
+  /** The log that each schedule of a volume was last confirmed to belong to; 0 if it has none. */
+  private final Map<ScheduleDetails, Long> logs = new HashMap<>();
+
   /** The last slot in which each volume was part of a group. */
   private final Map<String, Long> groupedSlots = new HashMap<>();
 
@@ -82,6 +88,7 @@ public final class ScheduledSnapshots implements Job {
     }
     dueMs.keySet().retainAll(schedules);
     failures.keySet().retainAll(schedules);
+    logs.keySet().retainAll(schedules);
     groupedSlots
         .keySet()
         .retainAll(
@@ -144,16 +151,41 @@ public final class ScheduledSnapshots implements Job {
                   files, world, volumes, settings.directory(), settings.volume());
       Optional<AshlarException> apart =
           settings.volume().isEmpty() ? Optional.empty() : takeTogether(settings, slotMs, nowMs);
-      long resumeMs = follow(settings, history, slotMs, nowMs);
+      Guard guard =
+          settings.volume().isEmpty() ? files.guard() : sameVolume(files.guard(), schedule);
+      long resumeMs = guard.call(() -> follow(settings, history, slotMs, nowMs));
       if (apart.isPresent()) {
         throw apart.get();
       }
       failures.remove(schedule);
       dueMs.put(schedule, Math.min(nextMs, resumeMs));
     } catch (AshlarException | RuntimeException e) {
-      failures.put(schedule, e);
+      if (!ErrorReason.TARGET_CHANGED.isCauseOf(e)) {
+        failures.put(schedule, e);
+      }
       dueMs.put(schedule, Math.min(nextMs, nowMs + RETRY_MS));
     }
+  }
+
+  /**
+   * Adds that a schedule's volume is still the one that it was set for. A new volume of that name
+   * must not get its snapshots, its locks or its retention.
+   */
+  private Guard sameVolume(Guard guard, ScheduleDetails schedule) throws AshlarException {
+    ConfigureSchedule settings = schedule.settings();
+    long log =
+        Calls.orElse(
+            () -> files.lookup(settings.directory(), settings.volume()).inode(),
+            0L,
+            ErrorCode.NOT_FOUND);
+    if (!Objects.equals(logs.get(schedule), log)) {
+      if (!files.snapshots().scheduleDetails().contains(schedule)) {
+        throw new AshlarException(
+            ErrorCode.CONFLICT, "The schedule has changed", ErrorReason.TARGET_CHANGED, "");
+      }
+      logs.put(schedule, log);
+    }
+    return guard.named(settings.directory(), settings.volume(), log);
   }
 
   /**
@@ -162,14 +194,16 @@ public final class ScheduledSnapshots implements Job {
    */
   private Optional<AshlarException> takeTogether(
       ConfigureSchedule schedule, long slotMs, long nowMs) throws AshlarException {
-    List<String> peers =
-        dueMs.keySet().stream()
-            .map(ScheduleDetails::settings)
-            .filter(each -> each.directory() == schedule.directory() && !each.volume().isEmpty())
-            .filter(each -> each.everyMs() == schedule.everyMs())
-            .map(ConfigureSchedule::volume)
-            .sorted()
-            .toList();
+    Map<String, ScheduleDetails> byVolume = new TreeMap<>();
+    for (ScheduleDetails peer : dueMs.keySet()) {
+      ConfigureSchedule each = peer.settings();
+      if (each.directory() == schedule.directory()
+          && !each.volume().isEmpty()
+          && each.everyMs() == schedule.everyMs()) {
+        byVolume.put(each.volume(), peer);
+      }
+    }
+    List<String> peers = List.copyOf(byVolume.keySet());
     if (peers.size() < 2 || Objects.equals(groupedSlots.get(schedule.volume()), slotMs)) {
       return Optional.empty();
     }
@@ -189,7 +223,11 @@ public final class ScheduledSnapshots implements Job {
     }
     try {
       if (snapshots.size() > 1 && files.featureLevel() >= FeatureLevel.VOLUME_STORES) {
-        volumes.snapshot(snapshots, Duration.ZERO);
+        Guard guard = files.guard();
+        for (VolumeName snapshot : snapshots) {
+          guard = sameVolume(guard, Objects.requireNonNull(byVolume.get(snapshot.volume())));
+        }
+        guard.run(() -> volumes.snapshot(snapshots, Duration.ZERO));
         snapshotsDone.addAndGet(snapshots.size());
       }
       return Optional.empty();

@@ -9,6 +9,7 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.CompoundCommand;
+import dev.ashlar.cli.internal.Confirmation;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.DiskName;
@@ -56,17 +57,24 @@ final class JournalsCommand extends CompoundCommand {
         Action.of(
             "salvage REMOTE",
             "permanently give up the journalled writes that cannot be read, so that the file opens again",
-            JournalsCommand::salvage));
+            JournalsCommand::salvage,
+            Confirmation.option()));
   }
 
   private static void salvage(Invocation in) throws UsageException, IOException {
     String path = CommandOptions.remote(in.operands().getFirst());
     try (Connection connection = Connection.open(in)) {
       AshlarFileSystem fs = connection.fs();
+      long inode = fs.resolve(path).attr().inode();
+      Confirmation.require(
+          in,
+          "This gives up the unreadable writes of "
+              + Terminal.harmless(path)
+              + " for good, even if their disks return.");
       String outcome;
       try (Progress progress = Progress.start("salvage", in.terminal(), true)) {
         progress.stage("reading the replicas of the journal");
-        outcome = fs.admin().salvageJournal(fs.resolve(path).attr().inode());
+        outcome = fs.admin().salvageJournal(inode);
       }
       in.terminal().out().println(Terminal.harmless(outcome));
     }

@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica.Point;
@@ -22,8 +23,12 @@ public final class JobEnd {
    * Removes all snapshots of a copy that has left its job, once the job's history no longer reaches
    * back to that time. Returns false, and changes nothing, while one of them is locked, is held by
    * someone else, or is no round.
+   *
+   * @param removeContent runs while the side is still a read-only copy, so that an interruption
+   *     never leaves content that is writable and belongs to no job
    */
-  public static boolean expire(Side copy, long leftMs) throws IOException {
+  public static boolean expire(Side copy, long leftMs, Calls.Action<IOException> removeContent)
+      throws IOException {
     SnapshotList own = new SnapshotList(copy.replica());
     JobNote note = own.note(CopyHolds.COPY).orElse(null);
     Point left = new Point("", 0, leftMs * 1_000_000);
@@ -35,6 +40,7 @@ public final class JobEnd {
     own.release(CopyHolds.SITE);
     own.release(CopyHolds.HISTORY);
     var _ = own.remove(own.points); // it stays a copy, with its last round, if this fails
+    removeContent.run();
     own.release(CopyHolds.COPY);
     var _ = own.remove(own.heldBy(CopyHolds.COPY));
     return true;

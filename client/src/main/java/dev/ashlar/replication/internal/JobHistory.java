@@ -89,7 +89,9 @@ final class JobHistory {
     job = new Job(to.id(), settings, Objects.requireNonNullElse(given.every(), every));
     if (incoming != null) {
       reverse = reversed.isPresent() ? incoming : null;
-    } else if (base != null && base.name().startsWith(prefix(from.id())) && !rounds.isEmpty()) {
+    } else if (base != null
+        && SnapshotNames.isTimed(prefix(from.id()), base.name())
+        && !rounds.isEmpty()) {
       // The reverse job could not store its settings, or has lost them.
       reverse =
           new Job(
@@ -142,7 +144,7 @@ final class JobHistory {
 
   private void protect(SnapshotList copy, Point sent) throws IOException {
     Point received = Objects.requireNonNullElse(copy.find(sent), sent);
-    boolean scheduled = sent.name().startsWith(ScheduledNames.PREFIX);
+    boolean scheduled = ScheduledNames.matches(sent.name());
     if (scheduled) {
       copy.hold(received, CopyHolds.HISTORY, "");
     }
@@ -220,7 +222,8 @@ final class JobHistory {
                 isRound(point)
                     && !rounds.contains(point)
                     && (source.has(point)
-                        || (reverse != null && point.name().startsWith(prefix(reverse.id()))))));
+                        || (reverse != null
+                            && SnapshotNames.isTimed(prefix(reverse.id()), point.name())))));
     List<Point> own = source.named(prefix(job.id()));
     var _ = source.remove(own.subList(0, Math.max(0, own.indexOf(base))));
   }

@@ -56,15 +56,20 @@ public record JobNote(Job job, @Nullable Job reverse, long takenMs, String peer)
     }
   }
 
-  String text() {
+  /** What a note keeps of the title of the other side. */
+  public static String shortened(String peer) {
     int[] shown = peer.codePoints().limit(MAX_PEER_CHARACTERS).toArray();
+    return new String(shown, 0, shown.length);
+  }
+
+  String text() {
     return job.text()
         + " "
         + (reverse == null ? "-" : reverse.text())
         + " "
         + takenMs
         + " "
-        + new String(shown, 0, shown.length);
+        + shortened(peer);
   }
 
   /** Empty for any other text, which a user may have stored under the same holder. */

@@ -5,6 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.replication.DirectoryReplica;
@@ -16,6 +17,7 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +56,15 @@ public final class Promotion {
       ReplicationJob.Side side, @Nullable String state, Consumer<String> notices)
       throws IOException {
     promote(side, state, notices, _ -> {});
+  }
+
+  /** For a promotion that has got its lock: a faster one may have let clients write meanwhile. */
+  public static void requireNotPromoted(SideRoles roles) throws AshlarException {
+    if (roles.states().stream().noneMatch(state -> state.role().isReadOnly())) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          "Another command has promoted it meanwhile; repeat this one to finish the rest");
+    }
   }
 
   /** Refuses to take one member out of a job for a site, which would stop or undo that. */
@@ -137,6 +148,7 @@ public final class Promotion {
       try (TreeLock lock = new TreeLock(site.fs(), site.top())) {
         TreeReceiver.abandon(site.fs(), site.world(), lock, site.path(), notices);
         if (state != null) {
+          requireNotPromoted(SideRoles.of(directory).orElseThrow());
           Restorer.revertCopy(
               site.fs(), site.world(), lock, site.fs().snapshots().get(site.top(), state), notices);
         }
@@ -153,24 +165,43 @@ public final class Promotion {
 
   /**
    * Whether the last fetch of a failback has missed something that clients wrote to a copy. Its
-   * lifecycle rules go on until the next round, but they only remove objects and add markers.
+   * lifecycle rules go on until the next round. They only remove objects and add markers, so these
+   * changes do not count in a bucket that has such rules.
    */
   static boolean wasWrittenSince(Site copy, Point fetched) throws IOException {
+    Set<String> withRules =
+        copy.byPath(copy.top(), lifecycles(copy), ObjectReply.Lifecycle::bucket).keySet();
     AtomicBoolean written = new AtomicBoolean();
     SnapshotDiff.compare(
         copy.fs(),
         copy.root(fetched.guid()),
         copy.top(),
         item -> {
-          if (item.kind() != SnapshotDiff.Kind.REMOVED && !written.get()) {
-            Attr added =
-                item.kind() == SnapshotDiff.Kind.ADDED ? copy.find(copy.top(), item.path()) : null;
-            written.set(
-                !(item.path() + "/").contains("/" + ObjectVersion.DIRECTORY + "/")
-                    || (added != null && !added.isDirectory() && added.size() > 0));
+          if (written.get()) {
+            return;
           }
+          if (item.kind() == SnapshotDiff.Kind.REMOVED) {
+            written.set(
+                withRules.stream()
+                    .noneMatch(
+                        bucket -> bucket.equals("/") || item.path().startsWith(bucket + "/")));
+            return;
+          }
+          Attr added =
+              item.kind() == SnapshotDiff.Kind.ADDED ? copy.find(copy.top(), item.path()) : null;
+          written.set(
+              !(item.path() + "/").contains("/" + ObjectVersion.DIRECTORY + "/")
+                  || (added != null && !added.isDirectory() && added.size() > 0));
         });
     return written.get();
+  }
+
+  private static List<ObjectReply.Lifecycle> lifecycles(Site site) throws AshlarException {
+    return Calls.orElse(
+        () -> site.versions().lifecycles(),
+        List.of(),
+        ErrorCode.PERMISSION,
+        ErrorCode.UNSUPPORTED_VERSION);
   }
 
   /** Fails unless a side has taken over, so that its state may replace the other's. */

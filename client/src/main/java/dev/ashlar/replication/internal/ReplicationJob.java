@@ -120,7 +120,7 @@ public record ReplicationJob(
   }
 
   public boolean isOwnRound(String snapshot) {
-    return snapshot.startsWith(JobHistory.prefix(to.id));
+    return SnapshotNames.isTimed(JobHistory.prefix(to.id), snapshot);
   }
 
   /** Whether the source holds a round as its base, which is the last step of sending it. */
@@ -467,8 +467,7 @@ public record ReplicationJob(
   private boolean hasNewRound(SnapshotList earlier, @Nullable Point base) throws IOException {
     return to.replica.snapshots().reversed().stream()
         .takeWhile(point -> base == null || point.guid() != base.guid())
-        .anyMatch(
-            point -> point.name().startsWith(JobHistory.prefix(to.id)) && !earlier.has(point));
+        .anyMatch(point -> isOwnRound(point.name()) && !earlier.has(point));
   }
 
   private void send(@Nullable Point base, boolean compare, Point snapshot, boolean force)

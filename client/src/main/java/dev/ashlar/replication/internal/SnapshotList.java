@@ -3,6 +3,7 @@ package dev.ashlar.replication.internal;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Replica;
@@ -62,8 +63,9 @@ final class SnapshotList {
     return points.stream().filter(wanted).toList();
   }
 
+  /** The snapshots whose names consist of a prefix and a time. */
   List<Point> named(String prefix) {
-    return where(point -> point.name().startsWith(prefix));
+    return where(point -> SnapshotNames.isTimed(prefix, point.name()));
   }
 
   List<Point> heldBy(String holder) {

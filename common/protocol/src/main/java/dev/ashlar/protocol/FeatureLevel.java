@@ -219,6 +219,9 @@ public final class FeatureLevel {
   /** An NBD gateway without credentials needs --insecure to open a cluster to the network. */
   public static final int GATEWAY_CONSENT = 8;
 
+  /** Credentials with a volume limit cover the volumes that they have removed and that are kept. */
+  public static final int KEPT_VOLUMES = 8;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 8;
 

@@ -22,6 +22,8 @@ public final class SnapshotNames {
   private static final Pattern GENERATED =
       Pattern.compile("(before-(restore|resume)|replica-.+)-\\d{8}-\\d{6}(\\.\\d+)?");
 
+  private static final Pattern TIMED = Pattern.compile("\\d{8}-\\d{6}(\\.\\d+)?");
+
   private SnapshotNames() {}
 
   /** Whether a name is one that a restore or a replication gives to a snapshot of its own. */
@@ -45,6 +47,11 @@ public final class SnapshotNames {
   /** A name that ends with a time in UTC, so that such names sort by age. */
   public static String timed(String prefix, long timeMs) {
     return prefix + TIME.format(Instant.ofEpochMilli(timeMs));
+  }
+
+  /** Whether {@link #unused} could have given this name. A user's name may share the prefix. */
+  public static boolean isTimed(String prefix, String name) {
+    return name.startsWith(prefix) && TIMED.matcher(name.substring(prefix.length())).matches();
   }
 
   /** Like {@link #timed}, with a number appended if that name is taken. */

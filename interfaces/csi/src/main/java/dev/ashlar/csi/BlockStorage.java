@@ -98,8 +98,9 @@ record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
 
   @Override
   public void delete(Id volume) throws AshlarException {
-    if (file(volume).isPresent()) {
-      volumes.remove(volume.volumeName());
+    Optional<Attr> file = file(volume);
+    if (file.isPresent()) {
+      volumes.remove(volume.volumeName(), file.get().inode());
     }
   }
 

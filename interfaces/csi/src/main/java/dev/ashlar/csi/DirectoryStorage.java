@@ -123,8 +123,14 @@ record DirectoryStorage(AshlarFileSystem fs) implements Storage {
 
   @Override
   public void deleteSnapshot(Id snapshot) throws AshlarException {
-    if (snapshots(snapshot.volume()).containsKey(snapshot.snapshot())) {
-      fs.snapshots().delete(inode(snapshot), snapshot.snapshot());
+    if (Records.find(fs, path(snapshot)).isPresent()) {
+      for (TreeReply.Snapshot found : fs.snapshots().list(inode(snapshot))) {
+        if (found.name().equals(snapshot.snapshot())) {
+          fs.guard()
+              .snapshot(found)
+              .run(() -> fs.snapshots().delete(found.directory(), found.name()));
+        }
+      }
     }
   }
 

@@ -9,6 +9,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * A key-value table of the CSI driver, stored as a directory in the cluster. Each record is a
@@ -56,6 +57,23 @@ record Records(AshlarFileSystem fs, String table) {
         throw e;
       }
     }
+  }
+
+  /** Removes a record if its value passes a test. A record that replaces it meanwhile stays. */
+  void removeIf(String key, Predicate<String> test) throws AshlarException {
+    var _ =
+        Calls.attempt(
+            () -> {
+              MasterReply.Resolved link = fs.resolve(directory() + "/" + key, false);
+              long inode = link.attr().inode();
+              if (test.test(fs.readlink(inode))) {
+                var _ =
+                    fs.guard()
+                        .named(link.parent(), key, inode)
+                        .attempt(() -> fs.unlink(link.parent(), key));
+              }
+            },
+            ErrorCode.NOT_FOUND);
   }
 
   /** Returns up to {@code limit} keys that follow {@code after}, in order. */

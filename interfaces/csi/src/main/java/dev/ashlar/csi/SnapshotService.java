@@ -82,9 +82,7 @@ record SnapshotService(Cluster cluster) {
     Id id = Id.ofSnapshot(request.getId()).orElse(null);
     if (id != null) {
       cluster.storage(id).deleteSnapshot(id);
-      if (record(id).isPresent()) {
-        cluster.snapshots().remove(id.snapshot());
-      }
+      cluster.snapshots().removeIf(id.snapshot(), record -> idOf(record).equals(id));
       cluster.collect(id.volume());
     }
     return Empty.getDefaultInstance();

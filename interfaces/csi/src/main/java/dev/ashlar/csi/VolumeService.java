@@ -131,7 +131,12 @@ record VolumeService(Cluster cluster) {
     if (source != null) {
       cluster.storage(id).deleteSnapshot(source.at(Storage.TEMPORARY_SNAPSHOT + id.name()));
     }
-    cluster.volumes().remove(id.key());
+    forget(id);
+  }
+
+  /** Frees the name of the request, unless a later volume has it. */
+  private void forget(Id id) throws IOException {
+    cluster.volumes().removeIf(id.key(), record -> idOf(record).equals(id));
   }
 
   private static StatusRuntimeException exists(CreateVolumeRequest request, String difference) {
@@ -205,13 +210,11 @@ record VolumeService(Cluster cluster) {
       requireDetached(id);
       cluster.storage(id).requireDeletable(id);
       var _ = cluster.deleted().putIfAbsent(id.toString(), NONE);
-      if (cluster.volumes().get(id.key()).filter(record -> idOf(record).equals(id)).isPresent()) {
-        cluster.volumes().remove(id.key());
-      }
+      forget(id);
       Storage storage = cluster.storage(id);
       storage.unschedule(id);
       for (String snapshot : storage.snapshots(id).keySet()) {
-        if (snapshot.startsWith(Storage.TEMPORARY_SNAPSHOT)) {
+        if (Id.isTemporary(snapshot)) {
           storage.deleteSnapshot(id.at(snapshot));
         }
       }

@@ -73,14 +73,25 @@ record Attacher(
    * after a wait.
    */
   LeasedLog lease(VolumeName name, Duration wait) throws AshlarException {
+    return lease(name, catalog.get(name).inode(), wait);
+  }
+
+  /** The same for the log that a command began with. Fails if its name now belongs to another. */
+  LeasedLog lease(VolumeName name, long inode, Duration wait) throws AshlarException {
     Volumes.requireKind(name, false);
     ClientRegistry registry = new ClientRegistry(catalog);
     return await(
         name,
         wait,
         () -> {
-          long inode = catalog.get(name).inode();
-          return registry.writableClient(inode).isPresent() ? Optional.empty() : tryLease(name);
+          var _ = catalog.requireSame(name, inode);
+          return Calls.orElse(
+              () ->
+                  registry.writableClient(inode).isPresent()
+                      ? Optional.empty()
+                      : tryLease(name, inode),
+              Optional.empty(),
+              ErrorCode.NOT_FOUND);
         });
   }
 

@@ -1,9 +1,11 @@
 package dev.ashlar.volume;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Guard;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
@@ -12,9 +14,8 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.Precondition;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.volume.internal.files.AbsorptionWait;
@@ -30,7 +31,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
 
 /** Finds the log files of volumes and snapshots by name, and manages their extended attributes. */
 final class Catalog {
@@ -61,7 +61,12 @@ final class Catalog {
   /** The length of the log of a clone's origin. */
   static final String ORIGIN_BYTES = "system.volume.origin-bytes";
 
-  private static final long ABANDONED_AFTER_NS = Duration.ofMinutes(1).toNanos();
+  /** The program that manages a volume, such as one storage of Proxmox. */
+  static final String MANAGER = "system.volume.manager";
+
+  /** The former name of a volume whose snapshots have not all followed it; see {@link Renamer}. */
+  static final String RENAMED_FROM = "system.volume.renamed-from";
+
   private static final Duration OPEN_PATIENCE = Duration.ofSeconds(30);
 
   final AshlarFileSystem fs;
@@ -335,38 +340,56 @@ final class Catalog {
     return VolumeFiles.temporaryPrefix(name.volume()) + newToken();
   }
 
-  /** Gives the snapshot schedule of a volume, if it has one, to another volume or to none. */
-  void moveSchedule(VolumeName from, @Nullable VolumeName to) throws AshlarException {
-    for (TreeReply.ScheduleDetails details : fs.snapshots().scheduleDetails()) {
-      TreeCommand.ConfigureSchedule s = details.settings();
-      if (s.volume().equals(from.volume())) {
-        if (to != null) {
-          fs.snapshots()
-              .configure(
-                  new TreeCommand.ConfigureSchedule(
-                      s.directory(), to.volume(), s.everyMs(), s.keep(), s.retain(), s.lockMs()));
-        }
-        fs.snapshots()
-            .schedule(new TreeCommand.SetSchedule(s.directory(), from.volume(), 0, s.keep()));
+  /** A guard that holds while a name refers to an inode, or is free for inode 0. */
+  Guard guard(VolumeName name, long inode) throws AshlarException {
+    return fs.guard().named(directory(), name.toString(), inode);
+  }
+
+  /** Removes a listed entry if it is still there. Fails if an outer guard no longer holds. */
+  void unlinkIfPresent(MasterReply.Entry listed) throws AshlarException {
+    ifStillListed(listed, () -> fs.unlink(directory(), listed.name()));
+  }
+
+  /**
+   * Runs a change of a listed entry, unless it has gone or its name now belongs to another file.
+   */
+  void ifStillListed(MasterReply.Entry listed, Calls.Action<AshlarException> change)
+      throws AshlarException {
+    try {
+      fs.guard().named(directory(), listed.name(), listed.attr().inode()).run(change::run);
+    } catch (AshlarException e) {
+      boolean raced = e.code() == ErrorCode.NOT_FOUND || e.reason() == ErrorReason.TARGET_CHANGED;
+      if (!raced
+          || ifPresent(() -> fs.lookup(directory(), listed.name()))
+              .filter(file -> file.inode() == listed.attr().inode())
+              .isPresent()) {
+        throw e;
       }
     }
   }
 
-  /** Removes the logs of imports and rollbacks that were killed. */
-  void removeAbandoned() throws AshlarException {
-    for (MasterReply.Entry entry : entries(VolumeFiles.TEMPORARY_PREFIX)) {
-      try {
-        if (entry.attr().type() == FileType.FILE
-            && world.wallNs() - entry.attr().changedNs() > ABANDONED_AFTER_NS
-            && fs.leaseHolder(entry.attr().inode()).isEmpty()) {
-          fs.unlink(directory(), entry.name());
-        }
-      } catch (AshlarException e) {
-        if (!e.isMissing(entry.attr().inode())) {
-          throw e;
-        }
+  /** Fails unless a name still refers to the log that a command began with. */
+  Attr requireSame(VolumeName name, long inode) throws AshlarException {
+    Attr present = get(name);
+    if (present.inode() != inode) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          new Precondition.Named(0, name.toString(), inode).failure(),
+          ErrorReason.TARGET_CHANGED,
+          "");
+    }
+    return present;
+  }
+
+  /** Gives a log that replaces another the attributes that belong to the volume. */
+  void passOn(long old, long successor) throws AshlarException {
+    for (String name : List.of(ORIGIN, MANAGER, RENAMED_FROM)) {
+      Optional<String> value = attribute(old, name);
+      if (value.isPresent()) {
+        setAttribute(successor, name, value.get());
       }
     }
+    new SharedLog(this, old).passOn(successor);
   }
 
   Optional<String> attribute(long inode, String name) throws AshlarException {

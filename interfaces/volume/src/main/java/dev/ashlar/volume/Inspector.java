@@ -65,7 +65,8 @@ record Inspector(Catalog catalog) {
               null,
               snapshots,
               List.of(),
-              damage);
+              damage,
+              null);
       return new VolumeDetails(info, Set.of());
     }
   }
@@ -151,7 +152,8 @@ record Inspector(Catalog catalog) {
             catalog.writer(file.inode()).orElse(null),
             describe(snapshots, savings),
             new ClientRegistry(catalog).clients(file.inode()),
-            damage);
+            damage,
+            catalog.attribute(file.inode(), Catalog.MANAGER).orElse(null));
     return new VolumeDetails(
         info,
         savings.entrySet().stream()

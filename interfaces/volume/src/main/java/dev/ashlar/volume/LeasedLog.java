@@ -4,6 +4,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.Guard;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -153,6 +154,12 @@ final class LeasedLog implements PipelinedLogFile, BaseSource, AutoCloseable {
       checkToken();
     }
     keepLease();
+  }
+
+  /** A guard that holds while this log has a name, and no other writer can have changed it. */
+  Guard guard(VolumeName current) throws AshlarException {
+    checkLease();
+    return catalog.guard(current, inode()).leased(handle);
   }
 
   /** Asks the leader whether this is still the only writer, and fails if it is not. */

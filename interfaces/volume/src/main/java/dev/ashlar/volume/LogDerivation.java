@@ -18,12 +18,12 @@ record LogDerivation(Catalog catalog) {
    * Copies a log to a temporary file, and gives its volume the store that the log needs. The copy
    * of a snapshot is a few rows after {@link Catalog#awaitAbsorbed}.
    *
+   * @param inode the log that the source had when the command began
    * @return the inode of the copy
    */
-  long derive(VolumeName source, VolumeName volume, UnfinishedLog file) throws AshlarException {
-    long inode = catalog.get(source).inode();
-
-    long copy = copy(source, file);
+  long derive(VolumeName source, long inode, VolumeName volume, UnfinishedLog file)
+      throws AshlarException {
+    long copy = copy(source, inode, file);
     // The copy shares the only chunk of an absorbed snapshot, so it needs the same record.
     long bytes = catalog.fs.getattr(copy).size();
     Optional<BaseNotice> recorded =
@@ -64,13 +64,12 @@ record LogDerivation(Catalog catalog) {
    * The store keeps a base only while some file has it. The source must therefore still be the same
    * when the copy has appeared.
    */
-  long copy(VolumeName source, UnfinishedLog file) throws AshlarException {
+  long copy(VolumeName source, long inode, UnfinishedLog file) throws AshlarException {
     StageOptions options = StageOptions.DEFAULT.withMode(Catalog.FILE_MODE).withReplace(false);
     for (int attempt = 1; ; attempt++) {
-      Attr before = catalog.get(source);
+      Attr before = catalog.requireSame(source, inode);
       long copy = catalog.fs.cloneFile(before.inode(), file.directory, file.name, options).inode();
-      Attr after = catalog.get(source);
-      if (after.inode() == before.inode() && after.version() == before.version()) {
+      if (catalog.requireSame(source, inode).version() == before.version()) {
         return copy;
       }
       if (attempt == ATTEMPTS) {

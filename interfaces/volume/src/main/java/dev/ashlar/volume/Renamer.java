@@ -1,10 +1,11 @@
 package dev.ashlar.volume;
 
+import dev.ashlar.client.Guard;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.access.VolumeFiles;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.internal.files.StoreLinks;
@@ -16,11 +17,10 @@ import java.util.Optional;
 /**
  * Renames a volume with its snapshots. Each step is one atomic rename that replaces nothing, so an
  * interruption loses no data. The volume moves first and keeps its former name in an attribute
- * until its snapshots have followed; repeating the command finishes the work.
+ * until its snapshots have followed; repeating the command finishes the work. A volume that is
+ * removed and kept, or brought back, moves in the same way.
  */
 record Renamer(Catalog catalog, Attacher attacher) {
-  private static final String RENAMED_FROM = "system.volume.renamed-from";
-
   void rename(VolumeName from, VolumeName to) throws AshlarException {
     Volumes.requireKind(from, false);
     Volumes.requireKind(to, false);
@@ -31,13 +31,23 @@ record Renamer(Catalog catalog, Attacher attacher) {
       finish(target.get().inode(), to);
       return;
     }
-    var _ = catalog.get(from);
+    long inode = catalog.get(from).inode();
     if (from.equals(to)) {
       throw new AshlarException(
           ErrorCode.INVALID, from.title() + " already has that name; give a different new name");
     }
-    catalog.requireAbsent(to);
-    List<MasterReply.Entry> orphans = catalog.snapshots(to);
+    requireFree(to);
+    try (LeasedLog log = attacher.lease(from, inode, Attacher.DETACH_WAIT)) {
+      log.guard(from).run(new ReplicatedRounds(catalog, from)::prepareRename);
+      move(log, from, to);
+    }
+  }
+
+  /** Fails if a name has a volume, or snapshots that a volume would adopt. */
+  void requireFree(VolumeName name) throws AshlarException {
+    catalog.requireAbsent(name);
+    requireFinished(name);
+    List<MasterReply.Entry> orphans = catalog.snapshots(name);
     if (!orphans.isEmpty()) {
       throw new AshlarException(
           ErrorCode.EXISTS,
@@ -45,31 +55,39 @@ record Renamer(Catalog catalog, Attacher attacher) {
               + orphans.getFirst().name()
               + " of an earlier volume still exists; choose another name or remove it first");
     }
-    try (LeasedLog log = attacher.lease(from, Attacher.DETACH_WAIT)) {
-      new ReplicatedRounds(catalog, from).prepareRename();
-      new SnapshotRecall(catalog).ofSnapshots(from);
-      finish(log.inode(), from);
-      catalog.setAttribute(log.inode(), RENAMED_FROM, from.toString());
-      log.checkLease();
-      try {
-        moveWithStores(from, to);
-      } catch (AshlarException e) {
-        if (Snapshots.isProtected(e)) {
-          catalog.removeAttribute(log.inode(), RENAMED_FROM);
-        }
-        throw e;
-      }
-      finish(log.inode(), to);
-    }
   }
 
-  /** Fails if a new volume of this name would adopt the snapshots of an interrupted rename. */
+  /** Gives a leased volume and its snapshots a name that is free. */
+  void move(LeasedLog log, VolumeName from, VolumeName to) throws AshlarException {
+    new SnapshotRecall(catalog).ofSnapshots(from);
+    finish(log.inode(), from);
+    Guard leased = log.guard(from);
+    leased.run(() -> catalog.setAttribute(log.inode(), Catalog.RENAMED_FROM, from.toString()));
+    try {
+      moveWithStores(from, to, leased);
+    } catch (AshlarException e) {
+      if (Snapshots.isProtected(e)) {
+        leased.run(() -> catalog.removeAttribute(log.inode(), Catalog.RENAMED_FROM));
+      }
+      throw e;
+    }
+    finish(log.inode(), from, to);
+  }
+
+  /**
+   * Fails if a new volume of this name would adopt the snapshots of an interrupted rename. Finishes
+   * an interrupted removal, which has no command to repeat.
+   */
   void requireFinished(VolumeName name) throws AshlarException {
     if (catalog.snapshots(name).isEmpty()) {
       return;
     }
-    for (MasterReply.Entry volume : volumes()) {
-      if (formerName(volume.attr().inode()).equals(Optional.of(name))) {
+    for (MasterReply.Entry entry : volumes()) {
+      VolumeName volume = new VolumeName(entry.name(), "");
+      if (!formerName(entry.attr().inode()).equals(Optional.of(name))) {
+        continue;
+      }
+      if (!volume.isKept() && !name.isKept()) {
         throw new AshlarException(
             ErrorCode.EXISTS,
             "An interrupted rename left snapshots under the name "
@@ -77,36 +95,47 @@ record Renamer(Catalog catalog, Attacher attacher) {
                 + "; finish it with 'ashlar volume rename "
                 + name
                 + " "
-                + volume.name()
+                + volume
                 + "'");
       }
+      finish(entry.attr().inode(), volume);
     }
   }
 
-  /** Completes the latest rename of a volume, if it is incomplete. */
-  private void finish(long inode, VolumeName name) throws AshlarException {
-    VolumeName former = formerName(inode).orElse(null);
-    if (former == null) {
-      return;
+  /** Completes the latest rename of a volume, if it is incomplete. Several processes may do so. */
+  void finish(long inode, VolumeName name) throws AshlarException {
+    Optional<VolumeName> former = formerName(inode).filter(other -> !other.equals(name));
+    if (former.isPresent()) {
+      finish(inode, former.get(), name);
     }
-    if (catalog
-        .find(former)
-        .isEmpty()) { // otherwise the volume never moved, or the name was reused
-      List<VolumeDirectory.Link> links = catalog.storeLinks(former).list();
-      catalog.storeLinks(name).linkAll(former.volume()); // the job may have added a lane
-      for (MasterReply.Entry file : catalog.entries(former + "@")) {
-        String target = name + file.name().substring(former.toString().length());
-        if (!VolumeFiles.isReserved(file.name())) {
-          move(file.name(), target);
-        } else if (StoreName.parse(file.name()).filter(StoreName::isLinked).isEmpty()) {
-          Calls.attempt(() -> move(file.name(), target), ErrorCode.NOT_FOUND); // a log of the job
-        }
+  }
+
+  /** It stops if the former name is used again, or if the volume moves on: both finish it first. */
+  private void finish(long inode, VolumeName former, VolumeName name) throws AshlarException {
+    Guard moved = catalog.guard(name, inode);
+    if (catalog.find(former).isEmpty()) {
+      var _ =
+          moved
+              .named(catalog.directory(), former.toString(), 0)
+              .attempt(() -> moveRest(inode, former, name));
+    }
+    var _ = moved.attempt(() -> catalog.removeAttribute(inode, Catalog.RENAMED_FROM));
+  }
+
+  private void moveRest(long inode, VolumeName former, VolumeName name) throws AshlarException {
+    List<VolumeDirectory.Link> links = catalog.storeLinks(former).list();
+    catalog.storeLinks(name).linkAll(former.volume()); // the job may have added a lane
+    for (MasterReply.Entry file : catalog.entries(former + "@")) {
+      String target = name + file.name().substring(former.toString().length());
+      if (StoreName.parse(file.name()).filter(StoreName::isLinked).isEmpty()) {
+        catalog.ifStillListed(file, () -> renameEntry(file.name(), target));
       }
-      catalog.storeLinks(former).unlinkAll(links);
-      updateOrigins(former, name);
-      catalog.moveSchedule(former, name);
     }
-    catalog.removeAttribute(inode, RENAMED_FROM);
+    catalog.storeLinks(former).unlinkAll(links);
+    if (!former.isKept() && !name.isKept()) {
+      updateOrigins(former, name);
+    }
+    new VolumeSchedule(catalog).move(inode, former, name);
   }
 
   private void updateOrigins(VolumeName from, VolumeName to) throws AshlarException {
@@ -126,23 +155,28 @@ record Renamer(Catalog catalog, Attacher attacher) {
   }
 
   private Optional<VolumeName> formerName(long inode) throws AshlarException {
-    return catalog.attribute(inode, RENAMED_FROM).flatMap(VolumeName::tryParse);
+    return catalog
+        .attribute(inode, Catalog.RENAMED_FROM)
+        .filter(name -> SnapshotNames.isValid(name) || KeptVolumeNames.matches(name))
+        .map(name -> new VolumeName(name, ""));
   }
 
   /** The volume has the links of its stores under both names until its snapshots have moved. */
-  private void moveWithStores(VolumeName from, VolumeName to) throws AshlarException {
+  private void moveWithStores(VolumeName from, VolumeName to, Guard leased) throws AshlarException {
     if (catalog.volumeDirectory().links(from.volume()).isEmpty()) {
-      move(from.toString(), to.toString());
+      leased.run(() -> renameEntry(from.toString(), to.toString()));
       return;
     }
     StoreLinks links = catalog.storeLinks(to);
-    links.whileProtected(() -> {
-      links.linkAll(from.volume());
-      move(from.toString(), to.toString());
-    });
+    Guard free = leased.named(catalog.directory(), to.toString(), 0);
+    links.whileProtected(() ->
+        free.run(() -> {
+          links.linkAll(from.volume());
+          renameEntry(from.toString(), to.toString());
+        }));
   }
 
-  private void move(String from, String to) throws AshlarException {
+  private void renameEntry(String from, String to) throws AshlarException {
     long directory = catalog.directory();
     catalog.fs.rename(directory, from, directory, to, true, false);
   }

@@ -3,7 +3,7 @@ package dev.ashlar.volume;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ReplicaState;
@@ -12,6 +12,7 @@ import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.internal.SideRoles;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -28,21 +29,20 @@ record ReplicatedRounds(Catalog catalog, VolumeName volume) {
    */
   void prepareRemoval(boolean withSnapshots) throws AshlarException {
     Set<String> holders = siteHolders();
-    List<String> snapshots =
-        holders.isEmpty()
-            ? List.of()
-            : catalog.snapshots(volume).stream().map(MasterReply.Entry::name).toList();
-    List<String> rounds =
-        snapshots.stream().filter(name -> name.startsWith(volume + "@replica-")).toList();
-    if ((withSnapshots
-            || rounds.equals(
-                snapshots.stream()
-                    .filter(name -> !name.startsWith(volume + "@" + Restorer.SAFETY_PREFIX))
-                    .toList()))
-        && release(holders)) {
-      for (String round : rounds) {
-        var _ =
-            Calls.attempt(() -> catalog.fs.unlink(catalog.directory(), round), ErrorCode.NOT_FOUND);
+    List<MasterReply.Entry> snapshots = holders.isEmpty() ? List.of() : catalog.snapshots(volume);
+    List<MasterReply.Entry> rounds = new ArrayList<>();
+    boolean onlyGenerated = true;
+    for (MasterReply.Entry snapshot : snapshots) {
+      String name = snapshot.name().substring(volume.volume().length() + 1);
+      if (name.startsWith("replica-") && SnapshotNames.isGenerated(name)) {
+        rounds.add(snapshot);
+      } else {
+        onlyGenerated &= SnapshotNames.isTimed(Restorer.SAFETY_PREFIX, name);
+      }
+    }
+    if ((withSnapshots || onlyGenerated) && release(holders)) {
+      for (MasterReply.Entry round : rounds) {
+        catalog.unlinkIfPresent(round);
       }
     }
   }

@@ -1,10 +1,12 @@
 package dev.ashlar.volume;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
@@ -25,48 +27,55 @@ record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer ren
   Optional<VolumeName> run(
       VolumeName snapshot, Calls.Call<Optional<VolumeName>, AshlarException> keeper)
       throws AshlarException {
-    Policy policy = Policy.parse(catalog.get(snapshot).policy());
     VolumeName name = snapshot.withoutSnapshot();
-    NodeType present = catalog.entry(name).map(NodeType::of).orElse(null);
+    Optional<Attr> entry = catalog.entry(name);
+    long inode = entry.map(Attr::inode).orElse(0L);
+    NodeType present = entry.map(NodeType::of).orElse(null);
+    Attr source = catalog.get(snapshot);
+    Policy policy = Policy.parse(source.policy());
     if (present == null) {
       renamer.requireFinished(name);
     }
     catalog.awaitAbsorbed(snapshot);
-    if (SnapshotIds.isFrozen(catalog.get(snapshot).inode())) {
+    if (SnapshotIds.isFrozen(source.inode())) {
       awaitProtectedSnapshots(name);
     }
     Optional<VolumeName> kept = Optional.empty();
     try (LeasedLog old =
-            present == NodeType.FILE ? attacher.lease(name, Attacher.DETACH_WAIT) : null;
+            present == NodeType.FILE ? attacher.lease(name, inode, Attacher.DETACH_WAIT) : null;
         UnfinishedLog file = new UnfinishedLog(catalog, name);
         LeasedLog log =
-            attacher.leaseNew(name, volumes.derivation().derive(snapshot, name, file))) {
+            attacher.leaseNew(
+                name,
+                catalog
+                    .guard(name, inode)
+                    .call(
+                        () -> volumes.derivation().derive(snapshot, source.inode(), name, file)))) {
       // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
       Volume.open(
               log,
               VolumeConfig.standard(catalog.world, 0, () -> Volumes.DEFAULT_MEMORY_BYTES, () -> {}))
           .skipLogTo(longestLog(name, old == null ? 0 : old.size(), policy));
       if (old != null) {
-        new SharedLog(catalog, old.inode()).passOn(log.inode());
-        Optional<String> origin = catalog.attribute(old.inode(), Catalog.ORIGIN);
-        if (origin.isPresent()) {
-          catalog.setAttribute(log.inode(), Catalog.ORIGIN, origin.get());
-        }
-        kept = keeper.run();
-        old.checkLease();
+        catalog.passOn(old.inode(), log.inode());
+        kept = old.guard(name).call(keeper::run);
+        file.replace(name, old);
       } else if (present == NodeType.DIRECTORY) {
-        catalog.fs.rename(
-            file.directory,
-            name.toString(),
-            file.directory,
-            catalog.temporaryName(name),
-            true,
-            false);
+        String aside = catalog.temporaryName(name);
+        catalog
+            .guard(name, inode)
+            .run(() ->
+                catalog.fs.rename(
+                    file.directory, name.toString(), file.directory, aside, true, false));
+        file.publish(name);
+      } else if (present == null) {
+        file.publish(name);
+      } else {
+        file.replace(name, catalog.guard(name, inode));
       }
-      file.publish(name, present != null);
       return kept;
     } catch (AshlarException e) {
-      if (kept.isEmpty()) {
+      if (kept.isEmpty() || e.reason() == ErrorReason.TARGET_CHANGED) {
         throw e;
       }
       throw new AshlarException(

@@ -2,36 +2,29 @@ package dev.ashlar.volume;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.volume.engine.FreeSpace;
-import dev.ashlar.volume.internal.files.LogHead;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * The snapshots that keep the state before a rollback for a few days. They never stand in the way:
- * they go with their volume, and when the cluster runs short of space.
+ * they go with their volume, and as the {@link KeepPolicy} says.
  */
 record SafetySnapshots(Catalog catalog) {
-  static final Duration LIFETIME = Duration.ofDays(3);
-
   private static final String PREFIX = "before-rollback-";
 
   /** Tells them from the snapshots to which a user has given such a name. */
   private static final String MARK = "system.volume.safety";
 
-  private static final int MAX_PER_VOLUME = 10;
-  private static final double MIN_FREE_SHARE = 0.05;
+  private static final String ACTION = "roll it back";
 
-  /** Returns empty if the present state cannot be read, which must not prevent the rollback. */
-  Optional<VolumeName> take(VolumeName volume) throws AshlarException {
+  /** Fails if the present state cannot be kept. */
+  VolumeName take(VolumeName volume) throws AshlarException {
+    new KeepPolicy(catalog).requireKeepable(volume, catalog.get(volume), ACTION);
     List<MasterReply.Entry> snapshots = catalog.snapshots(volume);
     List<String> taken =
         snapshots.stream()
@@ -40,26 +33,17 @@ record SafetySnapshots(Catalog catalog) {
     VolumeName name =
         new VolumeName(
             volume.volume(), SnapshotNames.unused(PREFIX, catalog.world.wallMs(), taken));
-    if (!Calls.attempt(
-        () -> {
-          var _ = LogHead.read(catalog.fs, catalog.world, catalog.get(volume).inode());
-          new SnapshotTaker(catalog).take(List.of(name));
-        },
-        ErrorCode.DATA_LOST,
-        ErrorCode.CORRUPT,
-        ErrorCode.NO_SPACE)) {
-      return Optional.empty();
+    List<Attr> created =
+        Calls.orElse(
+            () -> new SnapshotTaker(catalog).take(List.of(name)), List.of(), ErrorCode.NO_SPACE);
+    if (created.isEmpty()) {
+      throw KeepPolicy.refusal(ErrorCode.NO_SPACE, volume, "the cluster is too full", ACTION);
     }
-    catalog.setAttribute(catalog.get(name).inode(), MARK, "");
-    List<MasterReply.Entry> earlier = among(snapshots);
-    for (MasterReply.Entry old :
-        earlier.subList(0, Math.max(0, earlier.size() + 1 - MAX_PER_VOLUME))) {
-      remove(old);
-    }
-    return Optional.of(name);
+    catalog.setAttribute(created.getFirst().inode(), MARK, "");
+    return name;
   }
 
-  /** The safety snapshots among some entries, oldest first. */
+  /** The safety snapshots among some entries. */
   private List<MasterReply.Entry> among(List<MasterReply.Entry> entries) throws AshlarException {
     List<MasterReply.Entry> found = new ArrayList<>();
     for (MasterReply.Entry entry : entries) {
@@ -68,14 +52,12 @@ record SafetySnapshots(Catalog catalog) {
         found.add(entry);
       }
     }
-    found.sort(Comparator.comparingLong(entry -> entry.attr().inode()));
     return found;
   }
 
-  /** Whether a volume has snapshots, and all of them are of this kind. */
-  boolean areAllOf(VolumeName volume) throws AshlarException {
-    List<MasterReply.Entry> snapshots = catalog.snapshots(volume);
-    return !snapshots.isEmpty() && among(snapshots).size() == snapshots.size();
+  /** Whether all of these snapshots are of this kind. */
+  boolean areAll(List<MasterReply.Entry> snapshots) throws AshlarException {
+    return among(snapshots).size() == snapshots.size();
   }
 
   /** Removes those of a listing that have expired, or all of them if space is short. */
@@ -85,12 +67,11 @@ record SafetySnapshots(Catalog catalog) {
     if (candidates.isEmpty()) {
       return;
     }
-    Instant limit = catalog.fs.admin().trustedTime().minus(LIFETIME);
+    Instant now = catalog.fs.admin().trustedTime();
     List<MasterReply.Entry> due = new ArrayList<>();
     for (MasterReply.Entry entry : candidates) {
-      FreeSpace space = catalog.gauge.measure(Policy.parse(entry.attr().policy()));
-      if (Instant.EPOCH.plusNanos(entry.attr().modifiedNs()).isBefore(limit)
-          || space.freeBytes() < MIN_FREE_SHARE * space.capacityBytes()) {
+      Instant taken = Instant.EPOCH.plusNanos(entry.attr().modifiedNs());
+      if (new KeepPolicy(catalog).isDue(entry.attr(), taken, now)) {
         due.add(entry);
       }
     }
@@ -101,9 +82,6 @@ record SafetySnapshots(Catalog catalog) {
 
   /** A snapshot that is locked, held or mapped stays. */
   private void remove(MasterReply.Entry snapshot) throws AshlarException {
-    Calls.attempt(
-        () -> catalog.fs.unlink(catalog.directory(), snapshot.name()),
-        ErrorCode.NOT_FOUND,
-        ErrorCode.PERMISSION);
+    Calls.attempt(() -> catalog.unlinkIfPresent(snapshot), ErrorCode.PERMISSION);
   }
 }

@@ -17,16 +17,16 @@ import java.util.function.LongConsumer;
 
 /** Gives up the lost data of a volume; see {@link Volumes#salvage}. */
 record Salvager(Catalog catalog, Attacher attacher) {
-  Optional<String> salvageJournal(VolumeName name) throws AshlarException {
-    long inode = catalog.get(name).inode();
+  Optional<String> salvageJournal(VolumeName name, long inode) throws AshlarException {
     return Calls.attempt(() -> catalog.pin(name, inode).close(), ErrorCode.DATA_LOST)
         ? Optional.empty()
         : Optional.of(catalog.fs.admin().salvageJournal(inode));
   }
 
-  Optional<Salvage.Report> salvage(VolumeName name, boolean keepLaterWrites, LongConsumer progress)
+  Optional<Salvage.Report> salvage(
+      VolumeName name, long inode, boolean keepLaterWrites, LongConsumer progress)
       throws AshlarException {
-    try (LeasedLog old = attacher.lease(name, Attacher.DETACH_WAIT);
+    try (LeasedLog old = attacher.lease(name, inode, Attacher.DETACH_WAIT);
         PinnedLog source = catalog.pin(name, old.inode())) {
       RangeSet suspect = Salvage.survey(source, progress);
       DamagedLog damaged = new DamagedLog(source);
@@ -42,27 +42,19 @@ record Salvager(Catalog catalog, Attacher attacher) {
         return Optional.empty();
       }
       try (UnfinishedLog file = new UnfinishedLog(catalog, name);
-          LeasedLog copy = attacher.leaseNew(name, new LogDerivation(catalog).copy(name, file))) {
+          LeasedLog copy =
+              attacher.leaseNew(name, new LogDerivation(catalog).copy(name, old.inode(), file))) {
         Salvage.Report report =
             Salvage.repair(source, copy, suspect, lostInBase, config, keepLaterWrites);
-        passOnAttributes(old.inode(), copy.inode());
+        catalog.passOn(old.inode(), copy.inode());
         if (damaged.base().hasData()) {
           BaseNotice.repeating(damaged.base(), Footer.readLast(copy).volumeBytes())
               .write(catalog.fs, copy.inode());
         }
         copy.endChunk();
-        old.checkLease();
-        file.publish(name, true);
+        file.replace(name, old);
         return Optional.of(report);
       }
     }
-  }
-
-  private void passOnAttributes(long old, long copy) throws AshlarException {
-    Optional<String> origin = catalog.attribute(old, Catalog.ORIGIN);
-    if (origin.isPresent()) {
-      catalog.setAttribute(copy, Catalog.ORIGIN, origin.get());
-    }
-    new SharedLog(catalog, old).passOn(copy);
   }
 }

@@ -1,11 +1,14 @@
 package dev.ashlar.volume;
 
+import dev.ashlar.client.Guard;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.internal.files.FrozenFiles;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,21 +32,25 @@ record SnapshotTaker(Catalog catalog) {
       ReceiveMarker.requireOther(snapshot.snapshot());
     }
     catalog.fs.snapshots().checkLockTerm(lock);
-    take(snapshots);
+    List<Attr> files = take(snapshots);
     for (int locked = 0; lock.isPositive() && locked < snapshots.size(); locked++) {
       try {
-        catalog.fs.snapshots().lock(catalog.directory(), snapshots.get(locked).toString(), lock);
+        VolumeName snapshot = snapshots.get(locked);
+        catalog
+            .guard(snapshot, files.get(locked).inode())
+            .run(() -> catalog.fs.snapshots().lock(catalog.directory(), snapshot.toString(), lock));
       } catch (AshlarException e) {
         // Part of a group would be of no use, so the rest stays beside those that are locked.
         if (locked == 0 && REFUSALS.contains(e.code())) {
-          remove(snapshots);
+          remove(snapshots, files);
         }
         throw e;
       }
     }
   }
 
-  void take(List<VolumeName> snapshots) throws AshlarException {
+  /** Returns the new files, in the order of their names. */
+  List<Attr> take(List<VolumeName> snapshots) throws AshlarException {
     if (snapshots.isEmpty() || snapshots.size() > MAX_VOLUMES) {
       throw new AshlarException(
           ErrorCode.INVALID,
@@ -51,6 +58,7 @@ record SnapshotTaker(Catalog catalog) {
     }
     long directory = catalog.directory();
     List<FrozenFiles.Source> sources = new ArrayList<>();
+    Guard sameVolumes = catalog.fs.guard();
     Set<String> volumes = new HashSet<>();
     for (VolumeName snapshot : snapshots) {
       Volumes.requireKind(snapshot, true);
@@ -63,33 +71,41 @@ record SnapshotTaker(Catalog catalog) {
       // A schedule runs with a master's rights, so a link under the name must not be followed.
       long inode = catalog.fs.lookup(directory, snapshot.volume()).inode();
       sources.add(new FrozenFiles.Source(inode, snapshot.toString()));
+      sameVolumes = sameVolumes.named(directory, snapshot.volume(), inode);
     }
+    List<Attr> files;
     if (sources.size() == 1 && !catalog.hasStores()) {
       StageOptions options = StageOptions.DEFAULT.withMode(Catalog.FILE_MODE).withReplace(false);
       FrozenFiles.Source source = sources.getFirst();
-      var _ = catalog.fs.cloneFile(source.inode(), directory, source.name(), options);
+      files = List.of(catalog.fs.cloneFile(source.inode(), directory, source.name(), options));
     } else {
       FeatureLevel.require(
           catalog.fs.featureLevel(), FeatureLevel.VOLUME_STORES, "A snapshot of several volumes");
-      var _ = new FrozenFiles(catalog.fs).freeze(directory, sources);
+      files = sameVolumes.call(() -> new FrozenFiles(catalog.fs).freeze(directory, sources));
     }
-    requireVolumes(snapshots);
+    if (!catalog.hasStores() || catalog.fs.featureLevel() < FeatureLevel.GUARDED_CHANGES) {
+      requireSameVolumes(snapshots, sources, files);
+    }
+    return files;
   }
 
-  private void remove(List<VolumeName> snapshots) throws AshlarException {
-    for (VolumeName snapshot : snapshots) {
-      catalog.fs.unlink(catalog.directory(), snapshot.toString());
+  private void remove(List<VolumeName> snapshots, List<Attr> files) throws AshlarException {
+    for (int i = 0; i < snapshots.size(); i++) {
+      catalog.unlinkIfPresent(new MasterReply.Entry(snapshots.get(i).toString(), files.get(i)));
     }
   }
 
-  /** A concurrent removal either sees the snapshots, or is seen here. */
-  private void requireVolumes(List<VolumeName> snapshots) throws AshlarException {
-    for (VolumeName snapshot : snapshots) {
-      if (catalog.find(snapshot.withoutSnapshot()).isEmpty()) {
-        remove(snapshots);
+  /** Where the masters check no guard, a concurrent removal sees the snapshots, or is seen here. */
+  private void requireSameVolumes(
+      List<VolumeName> snapshots, List<FrozenFiles.Source> sources, List<Attr> files)
+      throws AshlarException {
+    for (int i = 0; i < snapshots.size(); i++) {
+      VolumeName volume = snapshots.get(i).withoutSnapshot();
+      if (catalog.entry(volume).map(Attr::inode).orElse(0L) != sources.get(i).inode()) {
+        remove(snapshots, files);
         throw new AshlarException(
             ErrorCode.NOT_FOUND,
-            snapshot.withoutSnapshot().title() + " was removed or renamed during the snapshot");
+            volume.title() + " was removed, renamed or replaced during the snapshot");
       }
     }
   }

@@ -1,6 +1,7 @@
 package dev.ashlar.volume;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Guard;
 import dev.ashlar.protocol.AshlarException;
 
 /** A temporary name for a new volume log. Closing deletes the file unless it was published. */
@@ -13,11 +14,25 @@ final class UnfinishedLog implements AutoCloseable {
   UnfinishedLog(Catalog catalog, VolumeName volume) throws AshlarException {
     fs = catalog.fs;
     name = catalog.temporaryName(volume);
-    catalog.removeAbandoned();
     directory = catalog.directory();
   }
 
-  void publish(VolumeName target, boolean replace) throws AshlarException {
+  /** Gives the file a name that is free. */
+  void publish(VolumeName target) throws AshlarException {
+    rename(target, false);
+  }
+
+  /** Gives the file a name, and replaces whatever has that name, if the guard still holds. */
+  void replace(VolumeName target, Guard guard) throws AshlarException {
+    guard.run(() -> rename(target, true));
+  }
+
+  /** Replaces a leased log, unless its lease has ended or its name now belongs to another. */
+  void replace(VolumeName target, LeasedLog old) throws AshlarException {
+    replace(target, old.guard(target));
+  }
+
+  private void rename(VolumeName target, boolean replace) throws AshlarException {
     fs.rename(directory, name, directory, target.toString(), !replace, false);
     published = true;
   }

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param servedBy the process that has it attached for writing
  * @param clients the connections to all gateways
  * @param damage set if the end of the log is lost; the sizes then are older, or 0 if unknown
+ * @param manager the program that the volume is assigned to
  */
 public record VolumeInfo(
     String name,
@@ -25,8 +26,9 @@ public record VolumeInfo(
     @Nullable String servedBy,
     List<Snapshot> snapshots,
     List<Client> clients,
-    @Nullable String damage) {
-  /** Without clients or damage. */
+    @Nullable String damage,
+    @Nullable String manager) {
+  /** Without clients, damage or a manager. */
   public VolumeInfo(
       String name,
       long sizeBytes,
@@ -48,6 +50,7 @@ public record VolumeInfo(
         servedBy,
         snapshots,
         List.of(),
+        null,
         null);
   }
 

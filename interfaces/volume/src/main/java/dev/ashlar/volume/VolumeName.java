@@ -3,6 +3,7 @@ package dev.ashlar.volume;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.access.KeptVolumeNames;
 import java.util.Arrays;
 import java.util.Optional;
 
@@ -33,6 +34,11 @@ public record VolumeName(String volume, String snapshot) {
 
   public boolean isSnapshot() {
     return !snapshot.isEmpty();
+  }
+
+  /** Whether this is the internal name of a removed volume; see {@link KeptVolumes}. */
+  boolean isKept() {
+    return KeptVolumeNames.matches(volume);
   }
 
   public VolumeName withoutSnapshot() {

@@ -1,10 +1,12 @@
 package dev.ashlar.volume;
 
+import dev.ashlar.client.Guard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.replication.Change;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Restorer;
@@ -43,7 +45,7 @@ final class VolumeReceiver implements Replica.Receiver {
   private @Nullable AttachedVolume work;
 
   /** The safety snapshot with the content that a forced transfer replaces, or null. */
-  private @Nullable VolumeName forced;
+  private MasterReply.@Nullable Entry forced;
 
   private long inode;
   private long delivered;
@@ -102,6 +104,7 @@ final class VolumeReceiver implements Replica.Receiver {
               + " exists and is another snapshot than the one that is sent; remove it first");
     }
     VolumeName base = header.base().isEmpty() ? null : findBase(snapshots);
+    long baseInode = base == null ? 0 : catalog.get(base).inode();
     if (base != null) {
       catalog.awaitAbsorbed(base);
     }
@@ -109,7 +112,7 @@ final class VolumeReceiver implements Replica.Receiver {
     try {
       if (catalog.find(name).isPresent()) {
         old = attacher.lease(name, left == null ? Attacher.DETACH_WAIT : Attacher.TAKEOVER_WAIT);
-        requireUnchanged(base, snapshots, force);
+        requireUnchanged(old, base, snapshots, force);
       }
       Position position =
           position(replica).filter(found -> found.transfer() == header.transfer()).orElse(null);
@@ -118,7 +121,7 @@ final class VolumeReceiver implements Replica.Receiver {
         inode = left.inode();
         work = attacher.serve(name, left, false);
       } else {
-        createMarker(base, left != null);
+        createMarker(base, baseInode, left == null ? 0 : left.inode());
       }
     } finally {
       if (left != null && left.inode() != inode) {
@@ -151,7 +154,7 @@ final class VolumeReceiver implements Replica.Receiver {
 
   /** Fails if the transfer would replace unsaved changes: content that no snapshot has. */
   private void requireUnchanged(
-      @Nullable VolumeName base, List<Replica.Point> snapshots, boolean force)
+      LeasedLog volume, @Nullable VolumeName base, List<Replica.Point> snapshots, boolean force)
       throws AshlarException {
     if (base != null && equalsVolume(base)) {
       return;
@@ -163,7 +166,7 @@ final class VolumeReceiver implements Replica.Receiver {
     Optional<Replica.Point> newest =
         snapshots.stream()
             .reduce((_, later) -> later)
-            .filter(point -> point.name().startsWith(Restorer.SAFETY_PREFIX));
+            .filter(point -> SnapshotNames.isTimed(Restorer.SAFETY_PREFIX, point.name()));
     if (newest.isPresent()
         && (force || position(replica).isPresent())
         && equalsVolume(replica.at(newest.get().name()))) {
@@ -185,8 +188,9 @@ final class VolumeReceiver implements Replica.Receiver {
                 Restorer.SAFETY_PREFIX,
                 catalog.world.wallMs(),
                 snapshots.stream().map(Replica.Point::name).toList()));
-    replica.volumes().snapshot(safety);
-    forced = safety;
+    Attr file =
+        volume.guard(name).call(() -> new SnapshotTaker(catalog).take(List.of(safety))).getFirst();
+    forced = new MasterReply.Entry(safety.toString(), file);
     replica
         .notices()
         .accept("The content of volume " + name + " will be replaced; " + safety + " has it");
@@ -198,12 +202,17 @@ final class VolumeReceiver implements Replica.Receiver {
     }
   }
 
-  private void createMarker(@Nullable VolumeName base, boolean replace) throws AshlarException {
+  /**
+   * @param replaced the inode of an earlier transfer's marker, or 0
+   */
+  private void createMarker(@Nullable VolumeName base, long baseInode, long replaced)
+      throws AshlarException {
     try (UnfinishedLog file = new UnfinishedLog(catalog, name)) {
       inode =
           base == null
               ? catalog.fs.mknod(file.directory, file.name, Catalog.FILE_MODE, "").inode()
-              : replica.volumes().derivation().derive(base, name, file);
+              : sameVolume()
+                  .call(() -> replica.volumes().derivation().derive(base, baseInode, name, file));
       // The volume may have been given another policy since its base was received.
       String policy = catalog.fs.getattr(old == null ? inode : old.inode()).policy();
       if (!policy.equals(catalog.fs.getattr(inode).policy())) {
@@ -219,8 +228,17 @@ final class VolumeReceiver implements Replica.Receiver {
       }
       work.resize(header.volumeBytes());
       save(work, 0);
-      file.publish(marker, replace);
+      if (replaced == 0) {
+        sameVolume().run(() -> file.publish(marker));
+      } else {
+        file.replace(marker, sameVolume().named(file.directory, marker.toString(), replaced));
+      }
     }
+  }
+
+  /** Holds while the name has the volume that the transfer began with, or still has none. */
+  private Guard sameVolume() throws AshlarException {
+    return catalog.guard(name, old == null ? 0 : old.inode());
   }
 
   private void save(AttachedVolume volume, long offset) throws AshlarException {
@@ -288,20 +306,24 @@ final class VolumeReceiver implements Replica.Receiver {
         throw new AshlarException(
             ErrorCode.CONFLICT, "Another receive or replicate has taken over volume " + name);
       }
-      long received = replica.volumes().derivation().copy(marker, file);
+      long received = replica.volumes().derivation().copy(marker, inode, file);
       new SharedLog(catalog, inode).passOn(received);
-      if (old != null) {
-        old.checkLease();
-      }
-      file.publish(name, old != null);
-      complete.checkLease();
-      catalog.fs.rename(
-          file.directory,
-          marker.toString(),
-          file.directory,
-          replica.at(header.name()).toString(),
-          true,
-          false);
+      complete
+          .guard(marker)
+          .run(() -> {
+            if (old == null) {
+              file.publish(name);
+            } else {
+              file.replace(name, old);
+            }
+          });
+      String snapshot = replica.at(header.name()).toString();
+      complete
+          .guard(marker)
+          .named(file.directory, name.toString(), received)
+          .run(() ->
+              catalog.fs.rename(
+                  file.directory, marker.toString(), file.directory, snapshot, true, false));
     }
   }
 
@@ -309,9 +331,12 @@ final class VolumeReceiver implements Replica.Receiver {
   public void undo() {
     try {
       if (work != null && !work.isFenced()) {
-        catalog.fs.unlink(catalog.directory(), marker.toString());
-        if (forced != null) {
-          replica.volumes().remove(forced);
+        catalog
+            .guard(marker, inode)
+            .run(() -> catalog.fs.unlink(catalog.directory(), marker.toString()));
+        MasterReply.Entry safety = forced;
+        if (safety != null) {
+          sameVolume().run(() -> catalog.unlinkIfPresent(safety));
           replica.notices().accept(name.title() + " keeps its content");
         }
       }

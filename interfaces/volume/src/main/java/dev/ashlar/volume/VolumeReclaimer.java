@@ -62,6 +62,7 @@ public final class VolumeReclaimer {
   private final VolumeCensus census;
   private final StoreKeeper stores;
   private final SafetySnapshots safety;
+  private final KeptVolumes kept;
 
   // By inode.
   private final Map<Long, Inputs> clean = new HashMap<>();
@@ -76,6 +77,7 @@ public final class VolumeReclaimer {
     attacher = new Attacher(catalog, WriterToken.CLEANER, Duration.ZERO);
     census = new VolumeCensus(catalog);
     safety = new SafetySnapshots(catalog);
+    kept = new KeptVolumes(catalog, attacher);
     stores = new StoreKeeper(fs, world, new DetachedVolumes(catalog, attacher, census));
   }
 
@@ -132,6 +134,8 @@ public final class VolumeReclaimer {
       return IDLE_PAUSE;
     }
     safety.expire(listing);
+    kept.expire(listing);
+    new AbandonedLogs(catalog).removeFrom(listing);
     boolean busy = directory != null && stores.round(directory, listing);
     var inodes = census.entries().stream().map(e -> e.file.inode()).collect(Collectors.toSet());
     clean.keySet().retainAll(inodes);

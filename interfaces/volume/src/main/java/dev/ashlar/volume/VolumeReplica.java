@@ -1,7 +1,5 @@
 package dev.ashlar.volume;
 
-import dev.ashlar.client.FileHandle;
-import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -19,6 +17,7 @@ import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replica.Point;
 import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.replication.internal.DifferenceFilter;
+import dev.ashlar.replication.internal.Promotion;
 import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.volume.engine.MapComparison;
 import java.io.IOException;
@@ -51,19 +50,16 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
 
   @Override
   public void revert(String snapshot, Calls.Action<IOException> then) throws IOException {
-    // The masters let only the holder of the marker replace a read-only volume.
-    long directory = catalog.directory();
-    String marker = at(TreeReceiver.MARKER).toString();
-    var _ = Calls.attempt(() -> catalog.fs.unlink(directory, marker), ErrorCode.NOT_FOUND);
-    long inode = catalog.fs.mknod(directory, marker, Catalog.FILE_MODE, "").inode();
-    try (FileHandle _ = catalog.fs.open(inode, OpenMode.WRITE)) {
+    try (CopyMarker marker = new CopyMarker(catalog, name)) {
+      Promotion.requireNotPromoted(roles());
       boolean differs;
       try (VolumeDiff diff = volumes.diff(at(snapshot), name)) {
         differs = !diff.isEmpty();
       }
       if (differs) {
-        volumes
-            .restore(at(snapshot))
+        marker
+            .guard()
+            .call(() -> volumes.restore(at(snapshot)))
             .ifPresent(kept ->
                 notices.accept(
                     "Volume "
@@ -72,9 +68,8 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
                         + kept
                         + " keeps the previous state"));
       }
-      then.run();
+      marker.guard().run(then::run);
     }
-    catalog.fs.unlink(directory, marker);
   }
 
   /** Parses SNAPSHOT, or VOLUME@SNAPSHOT for the base of a clone in another volume. */
@@ -171,7 +166,19 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
 
   @Override
   public void remove(Point snapshot) throws AshlarException {
-    volumes.remove(at(snapshot.name()));
+    volumes.remove(at(snapshot.name()), inodeOf(snapshot));
+  }
+
+  /** Fails with NOT_FOUND if the name now belongs to another snapshot. A guid of 0 matches any. */
+  private long inodeOf(Point snapshot) throws AshlarException {
+    VolumeName full = at(snapshot.name());
+    Attr log = catalog.get(full);
+    if (snapshot.guid() != 0
+        && snapshot.guid()
+            != point(snapshot.name(), log, catalog.fs.admin().status().cluster()).guid()) {
+      throw new AshlarException(ErrorCode.NOT_FOUND, full.title() + " was replaced by another");
+    }
+    return log.inode();
   }
 
   @Override
@@ -197,7 +204,8 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
 
     @Override
     public void lock(Point snapshot, Duration term) throws AshlarException {
-      volumes.lock(at(snapshot.name()), term);
+      VolumeName full = at(snapshot.name());
+      catalog.guard(full, inodeOf(snapshot)).run(() -> volumes.lock(full, term));
     }
 
     @Override

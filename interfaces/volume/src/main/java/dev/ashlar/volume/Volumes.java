@@ -11,7 +11,6 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.damage.LostPiece;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Replica;
@@ -21,15 +20,12 @@ import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.internal.files.LostExtents;
-import dev.ashlar.volume.internal.files.VolumeDirectory;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -56,6 +52,9 @@ public final class Volumes {
   private final Renamer renamer;
   private final Duration ioTimeout;
 
+  /** The manager of new volumes; empty for none. */
+  private final String manager;
+
   /** The initial content of a volume. */
   @FunctionalInterface
   public interface Content {
@@ -68,6 +67,15 @@ public final class Volumes {
    * @param ioTimeout how long I/O waits for unavailable servers before it fails
    */
   public Volumes(AshlarFileSystem fs, World world, String process, Duration ioTimeout) {
+    this(fs, world, process, ioTimeout, "");
+  }
+
+  /**
+   * @param manager is {@linkplain VolumeManagers assigned} the new volumes and clones; may be empty
+   */
+  public Volumes(
+      AshlarFileSystem fs, World world, String process, Duration ioTimeout, String manager) {
+    this.manager = manager;
     this.fs = fs;
     this.world = world;
     this.ioTimeout = ioTimeout;
@@ -155,8 +163,20 @@ public final class Volumes {
       try (AttachedVolume volume = attacher.serve(name, log, true)) {
         volume.resize(content.writeTo(volume));
       }
-      file.publish(name, false);
+      publish(file, inode, name);
     }
+  }
+
+  private void publish(UnfinishedLog file, long inode, VolumeName name) throws AshlarException {
+    if (!manager.isEmpty()) {
+      managers().assign(name, inode, manager);
+    }
+    renamer.requireFinished(name); // another volume may have come and gone during a long import
+    file.publish(name);
+  }
+
+  public VolumeManagers managers() {
+    return new VolumeManagers(catalog);
   }
 
   /** Attaches a volume for writing. Waits for the lease of a dead writer to expire. */
@@ -235,14 +255,16 @@ public final class Volumes {
   public void resize(VolumeName name, long size, boolean allowShrinking) throws AshlarException {
     requireKind(name, false);
     Volume.checkSize(size);
+    long inode = identity(name);
     VolumeInfo info = info(name);
+    var _ = catalog.requireSame(name, inode);
     if (info.damage() != null) {
       throw new AshlarException(
           ErrorCode.DATA_LOST, name.title() + " is damaged. " + info.damage());
     }
     long current = info.sizeBytes();
     if (size > current) {
-      grow(name, size);
+      grow(name, inode, size);
     } else if (size < current) {
       if (!allowShrinking) {
         throw new AshlarException(
@@ -256,22 +278,23 @@ public final class Volumes {
                 + " bytes destroys the data at its end;"
                 + " shrink its file system first, then add --force");
       }
-      catalog.removeAttribute(identity(name), Catalog.GROW_TO);
+      catalog.removeAttribute(inode, Catalog.GROW_TO);
       try (AttachedVolume volume =
-          attacher.serve(name, attacher.lease(name, Attacher.DETACH_WAIT), false)) {
+          attacher.serve(name, attacher.lease(name, inode, Attacher.DETACH_WAIT), false)) {
         volume.resize(size);
       }
     }
   }
 
-  private void grow(VolumeName name, long size) throws AshlarException {
-    long inode = identity(name);
+  private void grow(VolumeName name, long inode, long size) throws AshlarException {
     Deadline deadline = new Deadline(world, Attacher.TAKEOVER_WAIT);
     catalog.setAttribute(inode, Catalog.GROW_TO, Long.toString(size));
     try {
       do {
         applyGrowth(name, inode);
-        if (info(name).sizeBytes() >= size) {
+        long reached = info(name).sizeBytes();
+        var _ = catalog.requireSame(name, inode);
+        if (reached >= size) {
           return;
         }
       } while (deadline.pause());
@@ -291,72 +314,53 @@ public final class Volumes {
         new ClientRegistry(catalog).writableClient(inode).isPresent()
             ? new Attacher(catalog, WriterToken.CLEANER, ioTimeout)
             : attacher;
-    Optional<LeasedLog> log = own.tryLease(name);
+    Optional<LeasedLog> log = own.tryLease(name, inode);
     if (log.isPresent()) {
       // If the client's gateway takes over, it applies the request.
       Calls.attempt(() -> own.serve(name, log.get(), false).close(), ErrorCode.LEASE_LOST);
     }
   }
 
-  /** Removes a snapshot, or a detached volume that has no snapshots. Clones are not affected. */
+  /**
+   * Removes a snapshot, or a detached volume that has no snapshots, for good. Clones are not
+   * affected. {@link KeptVolumes#remove} can be undone.
+   */
   public void remove(VolumeName name) throws AshlarException {
-    catalog.removeAbandoned();
-    if (name.isSnapshot()) {
-      new SnapshotRecall(catalog).ofSnapshot(name);
-      fs.unlink(catalog.directoryOf(name), name.toString());
+    remove(name, identity(name));
+  }
 
+  /** The same, but fails with CONFLICT unless the name still has this {@link #identity}. */
+  public void remove(VolumeName name, long identity) throws AshlarException {
+    if (name.isSnapshot()) {
+      new Remover(catalog, attacher).removeSnapshot(name, identity);
     } else {
-      remove(name, false);
+      new Remover(catalog, attacher).removeVolume(name, identity, false);
     }
   }
 
   /** Removes a detached volume and its snapshots, or nothing if one is locked, held or in use. */
   public void removeWithSnapshots(VolumeName name) throws AshlarException {
-    catalog.removeAbandoned();
-    remove(name, true);
+    removeWithSnapshots(name, identity(name));
   }
 
-  private void remove(VolumeName name, boolean withSnapshots) throws AshlarException {
-    try (LeasedLog _ = attacher.lease(name, Attacher.DETACH_WAIT)) {
-      new ReplicatedRounds(catalog, name).prepareRemoval(withSnapshots);
-      if (withSnapshots || new SafetySnapshots(catalog).areAllOf(name)) {
-        new SnapshotRecall(catalog).ofSnapshots(name);
-        // The protected ones come first, so that the masters refuse before anything is removed.
-        Set<String> snapshots = new LinkedHashSet<>();
-        catalog.protections(name + "@").keySet().forEach(each -> snapshots.add(each.toString()));
-        catalog.snapshots(name).forEach(entry -> snapshots.add(entry.name()));
-        long directory = catalog.directory();
-        for (String snapshot : snapshots) {
-          Calls.attempt(() -> fs.unlink(directory, snapshot), ErrorCode.NOT_FOUND);
-        }
-      }
-      requireNoSnapshots(name);
-      List<VolumeDirectory.Link> links = catalog.storeLinks(name).list();
-      // A concurrent snapshot either appears in the second check, or finds the volume gone.
-      try (UnfinishedLog hidden = new UnfinishedLog(catalog, name)) {
-        fs.rename(hidden.directory, name.toString(), hidden.directory, hidden.name, true, false);
-        try {
-          requireNoSnapshots(name);
-          catalog.moveSchedule(name, null);
-        } catch (AshlarException e) {
-          hidden.publish(name, false); // a removal that fails keeps the volume
-          throw e;
-        }
-      }
-      catalog.storeLinks(name).unlinkAll(links);
-    }
+  /** The same, but fails with CONFLICT unless the name still has this {@link #identity}. */
+  public void removeWithSnapshots(VolumeName name, long identity) throws AshlarException {
+    new Remover(catalog, attacher).removeVolume(name, identity, true);
   }
 
-  private void requireNoSnapshots(VolumeName name) throws AshlarException {
-    List<MasterReply.Entry> snapshots = catalog.snapshots(name);
-    if (!snapshots.isEmpty()) {
-      throw new AshlarException(
-          ErrorCode.NOT_EMPTY,
-          name.title()
-              + " has snapshots; remove them first, starting with 'ashlar volume rm "
-              + snapshots.getFirst().name()
-              + "', or add --with-snapshots");
-    }
+  /** Removes a read-only copy, if it exists, but neither its snapshots nor its role. */
+  public void removeCopy(VolumeName name) throws AshlarException {
+    new Remover(catalog, attacher).removeCopy(name);
+  }
+
+  /** Removes volumes so that they can be brought back. */
+  public KeptVolumes kept() {
+    return new KeptVolumes(catalog, attacher);
+  }
+
+  /** The snapshot that the volume with this {@link #identity} was cloned from, if it is a clone. */
+  public Optional<VolumeName> origin(long identity) throws AshlarException {
+    return catalog.attribute(identity, Catalog.ORIGIN).flatMap(VolumeName::tryParse);
   }
 
   /** Renames a detached volume and its snapshots. After an interruption, repeat the call. */
@@ -366,7 +370,7 @@ public final class Volumes {
 
   /** Takes a crash-consistent snapshot that contains every write flushed before this call. */
   public void snapshot(VolumeName snapshot) throws AshlarException {
-    new SnapshotTaker(catalog).take(List.of(snapshot));
+    var _ = new SnapshotTaker(catalog).take(List.of(snapshot));
   }
 
   /**
@@ -465,11 +469,14 @@ public final class Volumes {
     requireKind(name, false);
     catalog.requireAbsent(name);
     renamer.requireFinished(name);
+    long source = identity(snapshot);
     catalog.awaitAbsorbed(snapshot);
     try (UnfinishedLog file = new UnfinishedLog(catalog, name)) {
-      catalog.setAttribute(
-          derivation().derive(snapshot, name, file), Catalog.ORIGIN, snapshot.toString());
-      file.publish(name, false);
+      // Another volume that got the name would be able to read the links to the store.
+      long inode =
+          catalog.guard(name, 0).call(() -> derivation().derive(snapshot, source, name, file));
+      catalog.setAttribute(inode, Catalog.ORIGIN, snapshot.toString());
+      publish(file, inode, name);
     }
   }
 
@@ -488,12 +495,15 @@ public final class Volumes {
 
   /**
    * Like {@link #rollback}, but keeps the present state in a snapshot, which it returns. That is
-   * removed after three days, when the cluster is 95 % full, or with the volume.
+   * removed after three days, when the cluster is 95 % full, or with the volume. Fails, and changes
+   * nothing, if the state cannot be kept. The result is empty if the volume's file was deleted.
    */
   public Optional<VolumeName> rollbackWithSafety(VolumeName snapshot) throws AshlarException {
     requireKind(snapshot, true);
     return new Rollback(this, catalog, attacher, renamer)
-        .run(snapshot, () -> new SafetySnapshots(catalog).take(snapshot.withoutSnapshot()));
+        .run(
+            snapshot,
+            () -> Optional.of(new SafetySnapshots(catalog).take(snapshot.withoutSnapshot())));
   }
 
   /** Like {@link #rollback}, but keeps the present state in a new snapshot, which it returns. */
@@ -515,7 +525,12 @@ public final class Volumes {
 
   /** Gives up the lost part of a volume's journal, if there is one, and describes the outcome. */
   public Optional<String> salvageJournal(VolumeName name) throws AshlarException {
-    return new Salvager(catalog, attacher).salvageJournal(name);
+    return salvageJournal(name, identity(name));
+  }
+
+  /** The same for the volume with this {@link #identity}. */
+  public Optional<String> salvageJournal(VolumeName name, long identity) throws AshlarException {
+    return new Salvager(catalog, attacher).salvageJournal(name, identity);
   }
 
   /**
@@ -527,7 +542,14 @@ public final class Volumes {
    */
   public Optional<Salvage.Report> salvage(
       VolumeName name, boolean keepLaterWrites, LongConsumer progress) throws AshlarException {
-    return new Salvager(catalog, attacher).salvage(name, keepLaterWrites, progress);
+    return salvage(name, identity(name), keepLaterWrites, progress);
+  }
+
+  /** The same, but fails with CONFLICT unless the name still has this {@link #identity}. */
+  public Optional<Salvage.Report> salvage(
+      VolumeName name, long identity, boolean keepLaterWrites, LongConsumer progress)
+      throws AshlarException {
+    return new Salvager(catalog, attacher).salvage(name, identity, keepLaterWrites, progress);
   }
 
   /** Fails with INVALID if a volume is named where a snapshot is needed, or the reverse. */

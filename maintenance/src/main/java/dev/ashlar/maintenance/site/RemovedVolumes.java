@@ -1,9 +1,13 @@
 package dev.ashlar.maintenance.site;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;
+import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.replication.internal.JobEnd;
 import dev.ashlar.volume.VolumeName;
 import java.io.IOException;
@@ -37,17 +41,19 @@ final class RemovedVolumes {
     for (Member member : left) {
       ReplicaState state = roles.get(member.name());
       if (state == null || !state.role().isReadOnly()) {
-        // It is no longer a read-only copy: it is gone, it was promoted, or the job was killed in
-        // expire() before the removal. It may have been written to, so the job drops it from the
-        // record but does not remove it.
-        if (member.removed()
-            && SiteAccess.isVolume(member.name())
-            && site.replica(member.name()).hasContent()) {
-          notices.accept(
-              member.name()
-                  + " is no longer a copy, and stays at "
-                  + site.address
-                  + " until you remove it");
+        // It is no longer a read-only copy: it is gone, or it was promoted. It may have been
+        // written
+        // to, so the job drops it from the record but does not remove it.
+        if (member.removed() && SiteAccess.isVolume(member.name())) {
+          if (site.replica(member.name()).hasContent()) {
+            notices.accept(
+                member.name()
+                    + " is no longer a copy, and stays at "
+                    + site.address
+                    + " until you remove it");
+          } else if (state == null) {
+            removeLastRound(site, member);
+          }
         }
         continue;
       }
@@ -68,6 +74,21 @@ final class RemovedVolumes {
     return members;
   }
 
+  /** Removes what a job that was killed in {@link #expire} has left of a copy. */
+  private static void removeLastRound(SiteAccess site, Member member) throws AshlarException {
+    for (String snapshot : List.of(member.round(), TreeReceiver.MARKER)) {
+      var _ =
+          site.fs
+              .guard()
+              .named(site.fs.resolve(VolumeFiles.DIRECTORY).attr().inode(), member.name(), 0)
+              .attempt(() ->
+                  Calls.attempt(
+                      () -> site.volumes.remove(new VolumeName(member.name(), snapshot)),
+                      ErrorCode.NOT_FOUND,
+                      ErrorCode.PERMISSION));
+    }
+  }
+
   /**
    * Removes the copy of a volume, with its snapshots, if it has expired. Returns whether it was
    * removed. The copy of a directory is never removed.
@@ -76,10 +97,13 @@ final class RemovedVolumes {
       throws IOException {
     try {
       if (!SiteAccess.isVolume(member.name())
-          || !JobEnd.expire(site.side(member.name()), member.leftMs())) {
+          || !JobEnd.expire(
+              site.side(member.name()),
+              member.leftMs(),
+              () -> site.volumes.removeCopy(new VolumeName(member.name(), "")))) {
         return false;
       }
-      site.volumes.remove(new VolumeName(member.name(), ""));
+      removeLastRound(site, member);
     } catch (AshlarException e) { // a volume that is in use must not fail the round
       notices.accept("Cannot remove the expired copy of " + member.name() + ": " + e.getMessage());
       return false;

@@ -17,11 +17,13 @@ import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.internal.JobNote;
 import dev.ashlar.replication.internal.ReplicationJob;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -134,19 +136,26 @@ public final class SiteAccess {
                 || !isVolume(state.name())
                 || !job.covers(state)
                 || (job.member(state.name()).isEmpty()
-                    && !state.peer().equals(source.side(state.name()).title())));
+                    && !state.peer().equals(JobNote.shortened(source.side(state.name()).title()))));
     return copies;
   }
 
   /** The names of the volumes that a job covers. */
   List<String> volumesIn(SiteJob job) throws AshlarException {
+    return volumesIn(volumes, job);
+  }
+
+  static List<String> volumesIn(Volumes volumes, SiteJob job) throws AshlarException {
     SiteJob.Scope scope = job.scope();
-    return !scope.volumes()
-        ? List.of()
-        : volumes.names(scope.prefix()).stream()
-            .filter(name -> !name.isSnapshot() && !SiteDrill.isClone(job, name.volume()))
-            .map(VolumeName::volume)
-            .toList();
+    List<String> names = new ArrayList<>();
+    if (scope.volumes()) {
+      for (VolumeName name : volumes.names(scope.prefix())) {
+        if (!name.isSnapshot() && SiteDrill.cloneIdentity(volumes, job, name).isEmpty()) {
+          names.add(name.volume());
+        }
+      }
+    }
+    return names;
   }
 
   /** Keeps the snapshot of a round while later rounds are incomplete. */

@@ -1,19 +1,26 @@
 package dev.ashlar.maintenance.site;
 
+import dev.ashlar.client.Guard;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Trees;
 import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
@@ -21,6 +28,9 @@ import java.util.function.Consumer;
  * the job's directories and volumes, as of the last complete transfer, or <i>round</i>.
  */
 public final class SiteDrill {
+  /** Tells the directory of a drill from one to which a user has given its name. */
+  private static final String MARK = "system.drill";
+
   private SiteDrill() {}
 
   /** The directory with the clones of the directories, below their own paths. */
@@ -32,9 +42,46 @@ public final class SiteDrill {
     return "drill-" + job.name() + ".";
   }
 
-  /** Whether a volume belongs to a drill of this job, which never copies it. */
-  static boolean isClone(SiteJob job, String volume) {
-    return volume.startsWith(volumePrefix(job));
+  /**
+   * The identity of a volume if it belongs to a drill of this job, which never copies it. Its name
+   * does not tell, because the names of jobs and volumes may both have dots. It must also be a
+   * clone of a round of exactly the volume that the rest of its name stands for.
+   */
+  static Optional<Long> cloneIdentity(Volumes volumes, SiteJob job, VolumeName volume)
+      throws AshlarException {
+    if (volume.isSnapshot() || !volume.volume().startsWith(volumePrefix(job))) {
+      return Optional.empty();
+    }
+    Long identity = Calls.orNull(() -> volumes.identity(volume), ErrorCode.NOT_FOUND);
+    return identity == null
+        ? Optional.empty()
+        : volumes
+            .origin(identity)
+            .filter(origin -> volume.volume().equals(volumePrefix(job) + origin.volume()))
+            .filter(origin -> SnapshotNames.isGenerated(origin.snapshot()))
+            .map(_ -> identity);
+  }
+
+  private static Map<VolumeName, Long> clones(SiteAccess site, SiteJob job) throws AshlarException {
+    Map<VolumeName, Long> clones = new LinkedHashMap<>();
+    for (VolumeName volume : site.volumes.names(volumePrefix(job))) {
+      cloneIdentity(site.volumes, job, volume).ifPresent(identity -> clones.put(volume, identity));
+    }
+    return clones;
+  }
+
+  /** The drill's directory, if it exists. Fails if anything else has its name. */
+  private static Optional<Attr> findHome(SiteAccess site, SiteJob job) throws AshlarException {
+    Attr home = Calls.orNull(() -> site.fs.resolve(home(job), false).attr(), ErrorCode.NOT_FOUND);
+    if (home == null
+        || site.fs.listxattrs(home.inode()).contains(MARK)
+        || (home.isDirectory() && site.fs.readdir(home.inode(), "", 1).entries().isEmpty())) {
+      return Optional.ofNullable(home);
+    }
+    throw new AshlarException(
+        ErrorCode.EXISTS,
+        "%1$s is not marked as the directory of a drill, so it was left alone. Rename it, or remove it with 'ashlar rm -r %1$s'"
+            .formatted(ShellWords.quote(home(job))));
   }
 
   public static void start(SiteAccess site, String name, Consumer<String> notices)
@@ -44,8 +91,7 @@ public final class SiteDrill {
       throw new AshlarException(
           ErrorCode.CONFLICT, "Job " + name + " has no complete round yet: wait for the first");
     }
-    if (!site.volumes.names(volumePrefix(job)).isEmpty()
-        || Calls.attempt(() -> site.fs.resolve(home(job)), ErrorCode.NOT_FOUND)) {
+    if (!clones(site, job).isEmpty() || findHome(site, job).isPresent()) {
       throw new AshlarException(
           ErrorCode.EXISTS,
           "The clones of an earlier drill exist: remove them with 'ashlar replication drill "
@@ -53,6 +99,10 @@ public final class SiteDrill {
               + " --end'");
     }
     List<Member> members = job.members().stream().filter(member -> !member.removed()).toList();
+    if (members.stream().anyMatch(member -> member.volume().isEmpty())) {
+      long home = site.fs.mkdir(Attr.ROOT, home(job).substring(1), 0755).inode();
+      site.fs.setxattr(home, MARK, new byte[0], false, false);
+    }
     // The holds keep the job from removing this round when the next one is complete.
     List<Snapshots.Hold> holds = new ArrayList<>();
     try {
@@ -97,17 +147,22 @@ public final class SiteDrill {
   public static void end(SiteAccess site, String name, Consumer<String> notices)
       throws IOException {
     SiteJob job = site.require(name);
-    for (VolumeName clone : site.volumes.names(volumePrefix(job))) {
-      if (!clone.isSnapshot()) {
-        site.volumes.removeWithSnapshots(clone);
-      }
+    Attr began = Calls.orNull(() -> site.fs.resolve(home(job), false).attr(), ErrorCode.NOT_FOUND);
+    for (Map.Entry<VolumeName, Long> clone : clones(site, job).entrySet()) {
+      site.volumes.removeWithSnapshots(clone.getKey(), clone.getValue());
     }
-    for (TreeReply.Snapshot left : site.fs.snapshots().list(0)) { // of an interrupted drill
-      if (left.name().equals("before-clone") && left.path().startsWith(home(job) + "/")) {
-        site.fs.snapshots().delete(left.directory(), left.name());
+    if (began != null && findHome(site, job).isPresent()) {
+      String directory = home(job).substring(1);
+      Guard sameHome = site.fs.guard().named(Attr.ROOT, directory, began.inode());
+      for (TreeReply.Snapshot left : site.fs.snapshots().list(0)) { // of an interrupted drill
+        if (left.name().equals("before-clone") && left.path().startsWith(home(job) + "/")) {
+          sameHome
+              .snapshot(left)
+              .run(() -> site.fs.snapshots().delete(left.directory(), left.name()));
+        }
       }
+      sameHome.run(() -> new Trees(site.fs, site.world).delete(Attr.ROOT, directory));
     }
-    new Trees(site.fs, site.world).delete(Attr.ROOT, home(job).substring(1));
     notices.accept("The clones of the drill are removed");
   }
 }

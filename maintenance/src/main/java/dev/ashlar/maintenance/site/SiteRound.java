@@ -1,5 +1,6 @@
 package dev.ashlar.maintenance.site;
 
+import dev.ashlar.client.Guard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.VolumeFiles;
@@ -252,12 +253,16 @@ final class SiteRound {
     Map<String, String> rounds = new LinkedHashMap<>();
     List<TreeCommand.CreateSnapshot> directories = new ArrayList<>();
     List<ExtentCommand.Freeze.File> logs = new ArrayList<>();
+    Guard sameVolumes = from.fs.guard();
+    long volumes = 0;
     for (String name : names.stream().filter(each -> !skipped.contains(each)).toList()) {
       String round = job(name).nextRoundName();
       rounds.put(name, round);
       if (SiteAccess.isVolume(name)) {
         long log = from.volumes.identity(new VolumeName(name, ""));
         logs.add(new ExtentCommand.Freeze.File(log, name + "@" + round));
+        volumes = volumes != 0 ? volumes : from.fs.resolve(VolumeFiles.DIRECTORY).attr().inode();
+        sameVolumes = sameVolumes.named(volumes, name, log);
       } else {
         directories.add(
             new TreeCommand.CreateSnapshot(
@@ -269,7 +274,8 @@ final class SiteRound {
       }
     }
     if (!rounds.isEmpty()) {
-      from.submit(new TreeCommand.CreateSnapshotSet(directories, freezes(logs)));
+      sameVolumes.run(
+          () -> from.submit(new TreeCommand.CreateSnapshotSet(directories, freezes(logs))));
     }
     Map<String, Replica.Point> points = new LinkedHashMap<>();
     for (Map.Entry<String, String> round : rounds.entrySet()) {

@@ -11,12 +11,14 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -40,20 +42,22 @@ public final class SiteStatus {
 
   private final List<SiteJob> jobs;
   private final List<ReplicaState> sides;
-  private final List<String> volumes;
+
+  /** The volumes that each job covers while this site is in use, by the name of the job. */
+  private final Map<String, List<String>> volumes = new HashMap<>();
+
   private final long nowMs;
 
   public SiteStatus(AshlarFileSystem fs, long nowMs) throws AshlarException {
     FeatureLevel.require(fs.featureLevel(), FeatureLevel.REPLICA_ROLES, "Listing the jobs");
     jobs = fs.snapshots().siteJobs();
     sides = fs.snapshots().replicas(0, "");
-    volumes =
-        jobs.stream().noneMatch(job -> job.isInUse() && job.scope().volumes())
-            ? List.of()
-            : SiteAccess.volumes(fs, RealWorld.INSTANCE, "ashlar replication").names().stream()
-                .filter(name -> !name.isSnapshot())
-                .map(VolumeName::volume)
-                .toList();
+    Volumes all = SiteAccess.volumes(fs, RealWorld.INSTANCE, "ashlar replication");
+    for (SiteJob job : jobs) {
+      if (job.isInUse()) {
+        volumes.put(job.name(), SiteAccess.volumesIn(all, job));
+      }
+    }
     this.nowMs = nowMs;
   }
 
@@ -94,8 +98,7 @@ public final class SiteStatus {
     Set<String> known = sides.stream().map(ReplicaState::name).collect(Collectors.toSet());
     return Stream.concat(
             job.scope().directories().stream(),
-            volumes.stream()
-                .filter(name -> job.scope().covers(name) && !SiteDrill.isClone(job, name)))
+            volumes.getOrDefault(job.name(), List.of()).stream())
         .filter(name -> job.isInUse() && !known.contains(name))
         .toList();
   }

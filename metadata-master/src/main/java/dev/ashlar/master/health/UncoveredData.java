@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.ReplicaStates;
 import dev.ashlar.master.state.tree.SiteJobTable;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.internal.health.HealthCode;
@@ -93,7 +94,7 @@ public final class UncoveredData {
         continue;
       }
       from = Keys.next(next.getFirst().key());
-      if (covered.contains(path + "/" + name)) {
+      if (covered.contains(path + "/" + name) || (volumes && KeptVolumeNames.matches(name))) {
         continue;
       }
       if (!volumes) {

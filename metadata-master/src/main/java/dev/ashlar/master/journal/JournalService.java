@@ -59,7 +59,7 @@ public final class JournalService {
   private static final String AWAY_REMEDY =
       "Bring back its disks that are away, or their servers; the journal is then recovered by itself";
   private static final String REMEDY =
-      "Add disks if none has space. If its disks or records are lost for good, 'ashlar journal salvage PATH' gives up the unreadable writes";
+      "Add disks if none has space. If its disks or records are lost for good, 'ashlar journal salvage PATH' gives up the unreadable writes (add --yes in a script)";
 
   /** The soft state of one journal, guarded by the service. */
   private static final class Progress {

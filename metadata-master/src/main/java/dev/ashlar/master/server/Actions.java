@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.NotifyTarget;
 import dev.ashlar.protocol.message.AlertRequest;
@@ -152,8 +153,12 @@ record Actions(Metadata metadata) {
       return volume(
           m.noReplace() ? "created" : "rolled back or replaced", m.newParent(), m.newName());
     }
-    if (m.newName().startsWith(VolumeFiles.TEMPORARY_PREFIX)) {
+    if (m.newName().startsWith(VolumeFiles.TEMPORARY_PREFIX)
+        || m.newName().startsWith(KeptVolumeNames.PREFIX)) {
       return volume("removed", m.parent(), m.name());
+    }
+    if (m.name().startsWith(KeptVolumeNames.PREFIX)) {
+      return volume("brought back", m.newParent(), m.newName());
     }
     String text = volume("renamed", m.parent(), m.name());
     return text == null

@@ -26,6 +26,7 @@ import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
@@ -45,6 +46,8 @@ import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.testing.RandomRecords;
 import dev.ashlar.torture.Await;
+import dev.ashlar.volume.KeptVolume;
+import dev.ashlar.volume.Volumes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -450,6 +453,38 @@ class AccessControlTest {
         "volume resize other 2M",
         "volume rm other");
     assertEquals(-1, Files.mismatch(image, dir.resolve("exported")));
+  }
+
+  @Test
+  void removedVolumeIsReachableOnlyForItsRemoverUntilThatIsRevoked() throws Exception {
+    Credentials tenant = cluster.issue(client("tenant").withVolume("rented"));
+    Credentials successor = cluster.issue(client("successor").withVolume("rented"));
+    run(
+        tenant,
+        "volume create rented 1M",
+        "volume snapshot rented@one",
+        "volume rm rented --with-snapshots");
+    run(
+        tenant,
+        "volume undelete rented",
+        "volume info rented@one",
+        "volume rm rented --with-snapshots");
+    KeptVolume kept =
+        new Volumes(admin, RealWorld.INSTANCE, "test", Duration.ZERO)
+            .kept().list().stream()
+                .filter(each -> each.name().equals("rented"))
+                .findFirst()
+                .orElseThrow();
+    admin.admin().revoke("tenant");
+    Credentials reissued = cluster.issue(client("tenant").withVolume("rented"));
+    for (Credentials other : List.of(successor, reissued)) {
+      assertFalse(run(other, "volume list --removed").contains("rented"));
+      assertTrue(attempt(other, "volume undelete rented").err().contains("No removed volume"));
+      try (AshlarFileSystem fs = cluster.connect(other)) {
+        fails(ErrorCode.PERMISSION, () -> fs.reader(kept.inode()).close());
+      }
+    }
+    run(admin.credentials(), "volume undelete rented");
   }
 
   @Test

@@ -49,7 +49,7 @@ final class InterceptedClient implements AutoCloseable {
   private RpcSender wrap(RpcSender sender) {
     return (address, message, payload, timeout) ->
         interceptor.intercept(
-            message instanceof MasterRequest.Submit submit ? submit.command() : message,
+            message instanceof MasterRequest.Submit submit ? submit.command().unguarded() : message,
             () -> sender.send(address, message, payload, timeout));
   }
 

@@ -347,7 +347,8 @@ class JournalTest {
           result.exit() == 1 && (result.out() + result.err()).contains("last fsyncs of /" + name),
           result::toString);
     }
-    cluster.run("journal", "salvage", "/" + name).mustSucceed();
+    assertTrue(cluster.run("journal", "salvage", "/" + name).err().contains("--yes"));
+    cluster.run("journal", "salvage", "/" + name, "--yes").mustSucceed();
     pages -= journaled;
     cluster.start();
     assertContent(file.inode());

@@ -224,6 +224,18 @@ class ReplicationJobTest {
             .contains("replication-to-"));
   }
 
+  @Test
+  void deletionAtTheCopyAfterTheLastFetchOfAFailbackIsNotUndoneSilently() throws IOException {
+    Data source = Data.create(false);
+    Data copy = source.at(second, "");
+    source.replicate(copy, "");
+    copy.promote();
+    copy.replicate(source, "--force");
+    second.fs.unlink(second.fs.resolve(copy.name).attr().inode(), "file");
+    source.promote();
+    assertTrue(first.refused(source.command(copy, "")).contains("--force"));
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void failoverAndFailbackKeepTheSettingsAndLeaveNothingBehind(boolean volume) throws IOException {

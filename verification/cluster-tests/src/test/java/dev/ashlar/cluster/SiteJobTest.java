@@ -118,6 +118,34 @@ class SiteJobTest extends SiteJobs {
   }
 
   @Test
+  void interruptedExpiryLeavesNoWritableVolume() throws IOException {
+    first.run("volume rm " + other);
+    replicate("");
+    backdateDeparture(Duration.ofDays(30));
+    VolumeName copy = VolumeName.parse(other);
+    second.volumes.removeCopy(copy); // as far as a job gets before it gives up the role
+    assertFalse(second.volumes.names(other).contains(copy));
+    VolumeName round = second.volumes.names(other + "@").getLast();
+    for (String holder : second.volumes.protections().get(round).holders()) {
+      assertTrue(second.volumes.release(round, holder));
+    }
+    replicate("");
+    assertEquals(List.of(), second.volumes.names(other));
+  }
+
+  @Test
+  void copyWithALongNameFromAnIncompleteRoundLeavesTheJob() throws IOException {
+    String name = job + "-0" + "n".repeat(90);
+    first.volumes.create(VolumeName.parse(name), 1 << 20, "");
+    write(first, name, 2);
+    write(first, disk, 2);
+    assertThrows(CancellationException.class, () -> dyingAt(2).round(false, true));
+    assertEquals(2, read(second, name));
+    first.run("volume rm " + name + " --discard");
+    assertTrue(replicate("").contains(name + " has left the job"));
+  }
+
+  @Test
   void copiesOfVolumesThatTheScopeLeavesOutNeverExpire() throws IOException {
     replicate(files);
     backdateDeparture(Duration.ofDays(30));
@@ -203,7 +231,20 @@ class SiteJobTest extends SiteJobs {
       write(second, clone, 3);
     }
     assertEquals(List.of(2, 2, 2), readAll(second));
+    // The first is what a drill of the job JOB.eu would make.
+    List<VolumeName> foreign =
+        List.of(
+            VolumeName.parse("drill-" + job + ".eu." + disk),
+            VolumeName.parse("drill-" + job + ".own"));
+    second.volumes.cloneSnapshot(
+        second.volumes.names(disk + "@replica-").getLast(), foreign.getFirst());
+    second.volumes.create(foreign.getLast(), 1 << 20, "");
     second.run("replication drill " + job + " --end");
-    assertEquals(List.of(), second.volumes.names("drill-"));
+    assertEquals(foreign, second.volumes.names("drill-"));
+
+    second.fs.mkdirs("/drill-" + job, 0755);
+    write(second, "/drill-" + job, 4);
+    assertTrue(second.refused("replication drill " + job + " --end").contains("left alone"));
+    assertEquals(4, read(second, "/drill-" + job));
   }
 }

@@ -8,6 +8,7 @@ import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.AttachedVolume;
@@ -104,6 +105,7 @@ abstract class StoreFixture extends VolumeClusterFixture {
 
   static boolean isAbsorbed(List<MasterReply.Entry> entries) {
     return entries.stream()
+        .filter(entry -> !entry.name().startsWith(KeptVolumeNames.PREFIX))
         .noneMatch(entry ->
             entry.name().contains("@.log-")
                 || (entry.name().matches("[^@]*@[^.].*") && !LogHead.isStub(entry.attr().size())));

@@ -98,6 +98,29 @@ class VolumeFullClusterTest {
   }
 
   @Test
+  @Tag("slow")
+  void removedVolumeGivesWayAndAFullClusterPromisesNothing(@TempDir Path dir) throws IOException {
+    try (LocalCluster cluster = LocalCluster.embedded(3, "rs-2-1", Map.of("capacity", "96m"));
+        VolumeRig rig = new VolumeRig(cluster, dir)) {
+      rig.sh("head -c 100M /dev/urandom > image; head -c 2M image > piece");
+      rig.volume("create small 1m");
+      rig.volume("snapshot small@old");
+      rig.volume("import ./image disk --format raw");
+      rig.volume("rm disk");
+      cluster.run("put", dir.resolve("image").toString(), "/image").mustSucceed();
+      assertFalse(rig.volume("list --removed").contains("disk"));
+
+      int pieces = 0;
+      while (cluster.run("put", dir.resolve("piece").toString(), "/piece" + pieces).exit() == 0) {
+        pieces++;
+      }
+      rig.volumeFails("rollback small@old", 1, "add --discard");
+      rig.volumeFails("rm small --with-snapshots", 1, "add --discard");
+      rig.volume("rm small --with-snapshots --discard");
+    }
+  }
+
+  @Test
   void removingASnapshotFreesTheSpaceOfADetachedVolume(@TempDir Path dir) throws IOException {
     try (LocalCluster cluster = smallCluster();
         VolumeRig rig = new VolumeRig(cluster, dir)) {

@@ -32,7 +32,7 @@ class VolumeSalvageTest {
       rig.sh("head -c 8M /dev/urandom > image");
       rig.volume("import ./image striped --policy rs-3-1");
       rig.volume("import ./image disk");
-      assertTrue(rig.volume("salvage disk").contains("lost nothing"));
+      assertTrue(rig.volume("salvage disk --yes").contains("lost nothing"));
       fs.setPolicy(fs.resolve("/.volumes/disk").attr().inode(), "mirror-2");
       rig.volume("resize disk 9m");
       // A snapshot of the volume itself would be absorbed, which changes the end of the log.
@@ -64,8 +64,9 @@ class VolumeSalvageTest {
       gateway.awaitOutput("Volume disk is damaged");
 
       fs.setPolicy(fs.resolve("/.volumes/striped").attr().inode(), "mirror-2");
-      assertTrue(rig.volume("salvage disk").contains("writable again"));
-      assertTrue(rig.volume("salvage striped").contains("writable again"));
+      rig.volumeFails("salvage disk", 1, "--yes");
+      assertTrue(rig.volume("salvage disk --yes").contains("writable again"));
+      assertTrue(rig.volume("salvage striped --yes").contains("writable again"));
       cluster.run("snapshot", "rm", "/.volumes@old").mustSucceed();
       assertFalse(cluster.run("fsck").out().contains("lost"));
       rig.sh(

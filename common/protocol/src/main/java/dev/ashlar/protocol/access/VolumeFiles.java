@@ -44,6 +44,13 @@ public final class VolumeFiles {
     return ReservedNames.matches(name);
   }
 
+  /** The volume to which an entry of {@link #DIRECTORY} belongs. */
+  public static String volumeOf(String name) {
+    int start = name.startsWith(TEMPORARY_PREFIX) ? TEMPORARY_PREFIX.length() : 0;
+    int end = name.indexOf('@');
+    return name.substring(start, end < 0 ? name.length() : end);
+  }
+
   public static String temporaryPrefix(String volume) {
     return TEMPORARY_PREFIX + volume + "@";
   }

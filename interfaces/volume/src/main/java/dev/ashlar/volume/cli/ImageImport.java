@@ -40,6 +40,7 @@ record ImageImport(String source, @Nullable ImageFormat expected, Path scratch, 
           "create a volume from a disk image; '-' is standard input",
           ImageImport::run,
           VolumeCall.POLICY,
+          VolumeCall.MANAGER,
           new ChoiceOption(
               "format",
               "FORMAT",

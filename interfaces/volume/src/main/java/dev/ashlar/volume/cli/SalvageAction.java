@@ -2,6 +2,7 @@ package dev.ashlar.volume.cli;
 
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.Confirmation;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.engine.Damage;
 import dev.ashlar.volume.engine.Salvage;
@@ -16,7 +17,8 @@ final class SalvageAction {
           "salvage NAME",
           "after more disks were lost than the policy tolerates, give up the lost blocks and make the volume writable",
           SalvageAction::run,
-          VolumeAction.flag("consistent", "also give up the writes that followed lost ones"));
+          VolumeAction.flag("consistent", "also give up the writes that followed lost ones"),
+          Confirmation.option());
 
   private SalvageAction() {}
 
@@ -28,16 +30,22 @@ final class SalvageAction {
               + name
               + " NEW' and salvage the clone");
     }
+    long identity = call.volumes().identity(name);
+    Confirmation.require(
+        call.invocation(),
+        "This gives up the unreadable data of volume "
+            + name
+            + " for good, even if its disks return.");
     PrintStream out = call.terminal().out();
     Optional<String> journal;
     try (Progress progress = Progress.start("salvage", call.terminal(), true)) {
       progress.stage("reading the replicas of the journal");
-      journal = call.volumes().salvageJournal(name);
+      journal = call.volumes().salvageJournal(name, identity);
     }
     journal.ifPresent(outcome -> out.println(call.terminal().printable(outcome)));
     Optional<Salvage.Report> report;
     try (Progress progress = Progress.start("salvage", call.terminal(), true)) {
-      report = call.volumes().salvage(name, !call.has("consistent"), progress::bytes);
+      report = call.volumes().salvage(name, identity, !call.has("consistent"), progress::bytes);
     }
     if (report.isEmpty() && journal.isEmpty()) {
       out.println("Volume " + name + " has lost nothing and was not changed");

@@ -10,6 +10,7 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.volume.VolumeManagers;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.Volume;
@@ -25,6 +26,9 @@ public final class VolumeCall implements AutoCloseable {
   static final String STANDARD_STREAM = "-";
   static final Option POLICY =
       VolumeAction.option("policy", "POLICY", "redundancy, such as rs-4-2; default: the cluster's");
+  static final Option MANAGER =
+      VolumeAction.option(
+          "manager", "MANAGER", "assign the volume to this program; see 'volume assign'");
   public static final Option JSON = VolumeAction.flag("json", "print JSON");
 
   private static final int SECTOR_BYTES = 512;
@@ -64,7 +68,17 @@ public final class VolumeCall implements AutoCloseable {
             + " (pid "
             + ProcessHandle.current().pid()
             + ")";
-    return new Volumes(fs(), RealWorld.INSTANCE, process, IO_TIMEOUT);
+    String manager = has("manager") ? manager(in.text("manager", "")) : "";
+    return new Volumes(fs(), RealWorld.INSTANCE, process, IO_TIMEOUT, manager);
+  }
+
+  static String manager(String text) throws UsageException {
+    try {
+      VolumeManagers.check(text);
+      return text;
+    } catch (AshlarException e) {
+      throw new UsageException(String.valueOf(e.getMessage()), e);
+    }
   }
 
   int operandCount() {

@@ -7,6 +7,7 @@ import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.internal.LockOptions;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.internal.attachment.Attachments;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -23,15 +24,21 @@ public final class VolumeCommand extends CompoundCommand {
               "create NAME SIZE",
               "create a thin volume of up to 64 TiB",
               call -> call.volumes().create(call.volume(0), call.size(1), call.policy()),
-              VolumeCall.POLICY),
+              VolumeCall.POLICY,
+              VolumeCall.MANAGER),
           new VolumeAction(
               "list",
               "list the volumes",
               List.of(
                   VolumeCall.JSON,
                   VolumeAction.option(
-                      "prefix", "TEXT", "list only the volumes whose names begin with TEXT")),
-              call -> report(call).list(call.invocation().text("prefix", ""))),
+                      "prefix", "TEXT", "list only the volumes whose names begin with TEXT"),
+                  VolumeAction.flag(
+                      "removed", "list the removed volumes that can be brought back")),
+              call ->
+                  call.has("removed")
+                      ? RemovalActions.list(call)
+                      : report(call).list(call.invocation().text("prefix", ""))),
           VolumeAction.of(
               "info NAME[@SNAP]",
               "show size, space used, snapshots, writer and clients",
@@ -42,17 +49,8 @@ public final class VolumeCommand extends CompoundCommand {
               "grow a volume, or shrink a detached one",
               call -> call.volumes().resize(call.volume(0), call.size(1), call.has("force")),
               VolumeAction.flag("force", "allow shrinking, which discards the data at the end")),
-          VolumeAction.of(
-              "rm NAME[@SNAP]",
-              "remove a snapshot, or a detached volume without snapshots",
-              call -> {
-                if (call.has("with-snapshots")) {
-                  call.volumes().removeWithSnapshots(call.volume(0));
-                } else {
-                  call.volumes().remove(call.name(0));
-                }
-              },
-              VolumeAction.flag("with-snapshots", "remove the volume's snapshots too")),
+          RemovalActions.REMOVE,
+          RemovalActions.UNDELETE,
           VolumeAction.of(
               "snapshot NAME@SNAP...",
               "take crash-consistent snapshots of volumes at one moment, also while in use",
@@ -70,7 +68,8 @@ public final class VolumeCommand extends CompoundCommand {
           VolumeAction.of(
               "clone NAME@SNAP NEW",
               "create a volume from a snapshot without copying data",
-              call -> call.volumes().cloneSnapshot(call.snapshot(0), call.volume(1))),
+              call -> call.volumes().cloneSnapshot(call.snapshot(0), call.volume(1)),
+              VolumeCall.MANAGER),
           VolumeAction.of(
               "snapshot restore NAME@SNAP",
               "return a detached volume to a snapshot, and keep its present state in a new snapshot",
@@ -85,11 +84,25 @@ public final class VolumeCommand extends CompoundCommand {
               "rollback NAME@SNAP",
               "return a detached volume to a snapshot, and keep its present state for three days",
               SnapshotActions::rollback,
-              VolumeAction.flag("discard", "keep no snapshot of the present state")),
+              VolumeAction.flag(
+                  "discard",
+                  "keep no snapshot of the present state; needed if the cluster is too full or that state is damaged")),
           VolumeAction.of(
               "rename NAME NEW",
               "rename a detached volume and its snapshots",
               call -> call.volumes().rename(call.volume(0), call.volume(1))),
+          VolumeAction.of(
+              "assign NAME MANAGER",
+              "record the program that manages a volume, such as a storage of Proxmox; fails if it has another",
+              call -> {
+                String manager = VolumeCall.manager(call.operand(1));
+                VolumeName name = call.volume(0);
+                call.volumes().managers().assign(name, call.volumes().identity(name), manager);
+              }),
+          VolumeAction.of(
+              "unassign NAME",
+              "let another program manage a volume",
+              call -> call.volumes().managers().unassign(call.volume(0))),
           VolumeAction.of(
               "detach NAME",
               "disconnect a volume from its gateway, its clients and its Kubernetes nodes; needs --force",
@@ -141,12 +154,15 @@ public final class VolumeCommand extends CompoundCommand {
         "ashlar volume info vm1",
         "ashlar volume resize vm1 200g",
         "ashlar volume rm vm1",
+        "ashlar volume undelete vm1",
         "ashlar volume snapshot list vm1",
         "ashlar volume snapshot rm vm1@monday",
         "ashlar volume clone vm1@monday vm2",
         "ashlar volume snapshot restore vm1@monday",
         "ashlar volume rollback vm1@monday",
         "ashlar volume rename vm1 web",
+        "ashlar volume assign vm1 backup-tool",
+        "ashlar volume unassign vm1",
         "ashlar volume detach vm1 --force",
         "ashlar volume import debian.qcow2 vm1",
         "ashlar volume export vm1@monday - | gzip > vm1.raw.gz",

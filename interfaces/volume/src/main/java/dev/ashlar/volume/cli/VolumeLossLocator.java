@@ -44,7 +44,7 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
           + " index by itself";
   private static final String BOTH_INDEX_COPIES =
       "Both copies of its index have lost the same part. Do not delete the store's files: if the"
-          + " loss stays, export the volumes, remove them with their snapshots, and import them";
+          + " loss stays, export the volumes, remove them with --with-snapshots --discard, and import them";
   private static final String WORKING_COPY =
       "A working copy of its log has lost chunks, and the cluster removes that copy by itself";
 

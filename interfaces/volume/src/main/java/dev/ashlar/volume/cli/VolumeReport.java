@@ -170,6 +170,9 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
     info.clients().forEach(client -> line("", terminal.printable(describe(client))));
     if (!name.isSnapshot()) {
       line("Origin:", orDash(info.origin()));
+      if (info.manager() != null) {
+        line("Manager:", terminal.printable(info.manager()));
+      }
       line("Served by:", orDash(info.servedBy()));
       line("Snapshots:", Integer.toString(info.snapshots().size()));
       for (VolumeInfo.Snapshot snapshot : info.snapshots()) {

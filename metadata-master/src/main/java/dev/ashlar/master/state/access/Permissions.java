@@ -47,7 +47,12 @@ public final class Permissions {
     this.caller = caller;
     scope =
         new Scope(
-            caller, t.level() >= FeatureLevel.GUARDS, t.level() >= FeatureLevel.VOLUME_PREFIXES);
+            caller,
+            t.level() >= FeatureLevel.GUARDS,
+            t.level() >= FeatureLevel.VOLUME_PREFIXES,
+            t.level() >= FeatureLevel.KEPT_VOLUMES
+                ? () -> RevocationTable.revokedUntilMs(t, caller.name())
+                : null);
   }
 
   Scope scope() {

@@ -45,6 +45,13 @@ public final class RevocationTable {
     return new SecurityReply.Revocations(List.of(entry), digest);
   }
 
+  /** The last time of issue for which a name is revoked, or -1. */
+  static long revokedUntilMs(Tables t, String name) {
+    SecurityReply.Revocation entry =
+        t.get(SecurityReply.Revocation.class, Table.REVOCATIONS.key(name));
+    return entry == null ? -1 : entry.issuedUntilMs();
+  }
+
   /** All entries, or none if the caller knows them. */
   public static SecurityReply.Revocations list(Tables t, long knownDigest) {
     long digest = head(t).digest;

@@ -41,7 +41,7 @@ final class Inventory {
   enum Role {
     VOLUME,
     SNAPSHOT,
-    /** A file that a command is working on. It only keeps its base. */
+    /** A file that a command is working on, or one of a removed volume. It only keeps its base. */
     UNFINISHED
   }
 
@@ -152,9 +152,8 @@ final class Inventory {
     log.file = entry.attr();
     log.name = entry.name();
     boolean temporary = log.name.startsWith(VolumeFiles.TEMPORARY_PREFIX);
-    String[] parts =
-        log.name.substring(temporary ? VolumeFiles.TEMPORARY_PREFIX.length() : 0).split("@", 2);
-    log.volume = parts[0];
+    String[] parts = log.name.split("@", 2);
+    log.volume = VolumeFiles.volumeOf(log.name);
     log.role =
         temporary
                 || !SnapshotNames.isValid(log.volume)

@@ -1,6 +1,7 @@
 package dev.ashlar.volume.internal.keeper;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Guard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
@@ -161,7 +162,11 @@ public final class StoreKeeper {
     Deadline deadline = new Deadline(world, MAX_ROUND);
     for (long id : List.copyOf(families.keySet())) {
       // A family may list the directory again, in which another may have disappeared.
-      more |= deadline.expired() || current.links(id).isEmpty() || visit(id, current);
+      List<VolumeDirectory.Link> links = current.links(id);
+      boolean unmirrored =
+          isHalfCreated(links)
+              && links.stream().anyMatch(link -> current.head(link.name().volume()) != null);
+      more |= deadline.expired() || links.isEmpty() || unmirrored || visit(id, current);
     }
     return more;
   }
@@ -195,18 +200,24 @@ public final class StoreKeeper {
 
   /** Whether a job was interrupted after it had created the first copy of the index. */
   private static boolean isHalfCreated(List<VolumeDirectory.Link> links) {
-    return links.size() == 1
-        && links.getFirst().name().kind() == StoreName.Kind.INDEX
-        && links.getFirst().name().number() == 0
-        && links.getFirst().file().size() == 0;
+    return links.stream() // a rename has given it a second link
+        .allMatch(link ->
+            link.name().kind() == StoreName.Kind.INDEX
+                && link.name().number() == 0
+                && link.file().size() == 0);
   }
 
+  /** Stops if the volume loses its name. A later round completes the index under the new name. */
   private void createIndex(Inventory current, Inventory.Log head, long id, int firstCopy)
       throws AshlarException {
+    long directory = current.directory().inode();
+    Guard sameVolume = fs.guard().named(directory, head.volume, head.file.inode());
     for (int copy = firstCopy; copy < StoreName.INDEX_COPIES; copy++) {
       String name = new StoreName(head.volume, StoreName.Kind.INDEX, id, copy).toString();
-      StorePolicies.copyOwner(
-          fs, head.file, fs.mknod(current.directory().inode(), name, 0600, head.file.policy()));
+      var _ =
+          sameVolume.attempt(() ->
+              StorePolicies.copyOwner(
+                  fs, head.file, fs.mknod(directory, name, 0600, head.file.policy())));
     }
   }
 
