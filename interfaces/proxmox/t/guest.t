@@ -2,7 +2,7 @@
 
 use 5.036;
 
-use Nodes qw(content fails on open_disk plugin silent_cluster store tainted_text);
+use Nodes qw(content fails on open_disk plugin scratch shell silent_cluster store tainted_text);
 use Scalar::Util qw(tainted);
 use Test::More;
 
@@ -67,5 +67,25 @@ ok !(grep { tainted($_) } map { values %$_ } @$images), 'and is untainted';
 
 plugin->free_image(@storage, $_) for $clone, $template;
 is_deeply plugin->list_images(@storage), [], 'freeing removes active disks, and those with snapshots';
+
+subtest "storages with the same prefix leave each other's disks alone" => sub {
+    on 'a';
+    my $shared = { 'ashlar-prefix' => 'pve-shared.' };
+    my $volids = sub ($storeid) { [map { $_->{volid} } plugin->list_images($storeid, $shared)->@*] };
+    my $own = plugin->alloc_image('one', $shared, 900, 'raw', undef, 1024);
+    is plugin->alloc_image('two', $shared, 900, 'raw', undef, 1024), 'vm-900-disk-1', 'a name is given out once';
+    is_deeply $volids->('two'), ['two:vm-900-disk-1'], 'each lists its own disks';
+    fails sub { plugin->free_image('two', $shared, $own) }, qr/managed by/, 'and removes no other';
+    {
+        mkdir scratch . '/elsewhere';
+        local $PVE::Storage::Custom::AshlarPlugin::NODES_DIRECTORY = scratch . '/elsewhere/nodes';
+        fails sub { plugin->free_image('one', $shared, $own) }, qr/managed by/, 'nor does another Proxmox cluster';
+    }
+    shell "ashlar volume unassign pve-shared.$own";
+    plugin->volume_snapshot($shared, 'two', $own, 'adopted');
+    is_deeply $volids->('one'), [], 'a disk without a manager belongs to the first storage that uses it';
+    plugin->free_image('two', $shared, $_) for $own, 'vm-900-disk-1';
+    is shell('ashlar volume list --removed --json | jq length'), "0\n", 'the space is freed at once';
+};
 
 done_testing;

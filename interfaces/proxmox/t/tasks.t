@@ -170,7 +170,8 @@ subtest 'work under the lock of the storage has no time limit' => sub {
     plugin->free_image(@storage, $_) for plugin->clone_image(@reversed, $template, 551), $template;
     ok alarm 0, "Proxmox's limit applies again afterwards";
     my @changes = grep { $_->{command} !~ /volume list/ } @PVE::Tools::CALLS;
-    is_deeply [map { $_->{command} =~ /volume (\w+)/ } @changes], [qw(create rename snapshot clone rm rm)], 'the calls';
+    is_deeply [map { $_->{command} =~ /volume (\w+)/ } @changes], [qw(create assign rename assign snapshot clone rm rm)],
+        'the calls';
     is_deeply [grep { $_->{timeout} || $_->{alarm} } @PVE::Tools::CALLS], [], 'none is limited';
 };
 

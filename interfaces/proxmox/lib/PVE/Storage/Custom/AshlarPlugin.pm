@@ -5,6 +5,10 @@ package PVE::Storage::Custom::AshlarPlugin;
 # Each disk is the volume PREFIX + its name. A linked clone is listed as TEMPLATE/NAME, from which Proxmox learns that
 # the template is in use.
 #
+# Several storages, also of different Proxmox clusters, may share a prefix. So each disk is assigned to its storage, as
+# the volume's manager "proxmox:CLUSTER-ID/STORAGE", and no other storage lists or changes it. A disk without a manager
+# belongs to the first storage that uses it.
+#
 # Proxmox tells a plugin of neither a migration nor a failover. So a virtual machine's disk is mapped with --movable:
 # the node that has activated it last takes it with its first write, which fences the others. A container's disk is
 # mapped exclusively, because the node caches its file system before it writes.
@@ -16,6 +20,8 @@ use 5.036;
 
 use parent qw(PVE::Storage::Plugin);
 
+use Fcntl qw(O_CREAT O_EXCL O_WRONLY);
+use File::Basename qw(dirname);
 use File::Path qw(make_path);
 use JSON ();
 use List::Util qw(any min);
@@ -25,6 +31,9 @@ use PVE::Tools ();
 
 our $RUN_DIRECTORY = '/run/ashlar-proxmox';
 our $NODES_DIRECTORY = '/etc/pve/nodes';
+
+# Whether listings include the disks of other storages, whose names are not free.
+our $LIST_FOREIGN_DISKS = 0;
 
 # Proxmox asks all storages for their status in turn, every 10 s, and shows the node as unknown if that stalls.
 our $STATUS_SECONDS = 4;
@@ -92,13 +101,44 @@ my sub prefix ($scfg) { return $scfg->{'ashlar-prefix'} // q{} }
 
 my sub volume ($scfg, $volname, $snapshot = undef) { return prefix($scfg) . short_name($volname, $snapshot) }
 
-my sub directory ($storeid) {
+my sub storage_id ($storeid) {
     my ($checked) = $storeid =~ /\A(\w[\w.-]*)\z/a or die "'$storeid' is not a storage ID\n";
-    return "$RUN_DIRECTORY/$checked";
+    return $checked;
 }
+
+my sub directory ($storeid) { return "$RUN_DIRECTORY/" . storage_id($storeid) }
 
 my sub device_link ($storeid, $volname, $snapshot = undef) {
     return directory($storeid) . q{/} . short_name($volname, $snapshot);
+}
+
+# A random ID in the file system that the nodes share. A cluster's name is not unique, and a single node has none.
+my sub cluster_id () {
+    my $path = dirname($NODES_DIRECTORY) . '/ashlar-cluster-id';
+    if (!-e $path) {
+        open my $random, '<:raw', '/dev/urandom' or die "Cannot open /dev/urandom: $!\n";
+        read $random, my $bytes, 8 or die "Cannot read /dev/urandom: $!\n";
+        close $random or die "Cannot close /dev/urandom: $!\n";
+        if (sysopen my $file, $path, O_WRONLY | O_CREAT | O_EXCL) {
+            print {$file} unpack('H*', $bytes), "\n" or die "Cannot write $path: $!\n";
+            close $file or die "Cannot write $path: $!\n";
+        } elsif (!$!{EEXIST}) {
+            die "Cannot create $path: $!\n";
+        }
+    }
+    my ($id) = PVE::Tools::file_get_contents($path) =~ /\A([0-9a-f]{16})\s*\z/
+        or die "$path has no ID; try again, and remove the file if it stays empty\n";
+    return $id;
+}
+
+my sub manager ($storeid) { return 'proxmox:' . cluster_id() . q{/} . storage_id($storeid) }
+
+my sub managed ($storeid) { return '--manager=' . manager($storeid) }
+
+# Dies if the disk belongs to another storage.
+my sub claim ($storeid, $scfg, $volname, %options) {
+    run($scfg, ['volume', 'assign', volume($scfg, $volname), manager($storeid)], unlimited => 1, %options);
+    return;
 }
 
 my sub policy ($scfg) { return $scfg->{'ashlar-policy'} ? "--policy=$scfg->{'ashlar-policy'}" : () }
@@ -165,6 +205,7 @@ my sub disks ($scfg, $start) {
         my ($template) = ($volume->{origin} // q{}) =~ /\A\Q$prefix\E(?=base-)($NAME)\@$TEMPLATE_SNAPSHOT\z/;
         push @disks, {
             name => $name,
+            manager => $volume->{manager},
             parent => $template,
             vmid => (__PACKAGE__->parse_volname($name))[2],
             format => 'raw',
@@ -186,6 +227,7 @@ my sub under_template ($template, $name) { return $template ? "$template/$name" 
 sub list_images ($class, $storeid, $scfg, $vmid = undef, $volids = undef, @) {
     my @images;
     for my $disk (disks($scfg, q{})) {
+        next if !$LIST_FOREIGN_DISKS && defined $disk->{manager} && $disk->{manager} ne manager($storeid);
         my $volid = "$storeid:" . under_template($disk->{parent}, $disk->{name});
         my $wanted = $volids ? any { $_ eq $volid } @$volids : !defined $vmid || $disk->{vmid} eq $vmid;
         push @images, { volid => $volid, map { $_ => $disk->{$_} } qw(vmid format size used) } if $wanted;
@@ -222,6 +264,7 @@ sub map_volume ($class, $storeid, $scfg, $volname, $snapshot = undef, @) {
     my $read_only = $snapshot || is_template($volname);
     my @map = ('volume', 'map', volume($scfg, $volname, $snapshot), $read_only ? '--read-only' : sharing($volname));
     push @map, "--link=$link", '--io-timeout=' . ($scfg->{'ashlar-io-timeout'} // '1h');
+    claim($storeid, $scfg, $volname) if !-b $link;
     make_path(directory($storeid));
     symlink 'not-mapped', $link or $!{EEXIST} or die "Cannot create $link: $!\n";
     run($scfg, \@map, unlimited => 1);
@@ -263,6 +306,7 @@ my sub require_owner ($name, $vmid) {
 }
 
 my sub new_name ($storeid, $scfg, $vmid, $name = undef) {
+    local $LIST_FOREIGN_DISKS = 1;
     $name ||= without_alarm(sub { __PACKAGE__->find_free_diskname($storeid, $scfg, $vmid, 'raw') });
     return require_owner($name, $vmid);
 }
@@ -272,18 +316,20 @@ sub alloc_image ($class, $storeid, $scfg, $vmid, $format, $name, $kib, @) {
     $name = new_name($storeid, $scfg, $vmid, $name);
     # Proxmox computes some sizes by division, so they may have a fraction.
     my $bytes = number(POSIX::ceil($kib)) * 1024;
-    run($scfg, ['volume', 'create', volume($scfg, $name), $bytes, policy($scfg)], locked => 1);
+    run($scfg, ['volume', 'create', volume($scfg, $name), $bytes, policy($scfg), managed($storeid)], locked => 1);
     return $name;
 }
 
 sub free_image ($class, $storeid, $scfg, $volname, @) {
     unmap_with_snapshots($storeid, $scfg, $volname);
-    run($scfg, ['volume', 'rm', volume($scfg, $volname), '--with-snapshots'], tolerate => 'missing', locked => 1);
+    my @remove = ('volume', 'rm', volume($scfg, $volname), '--with-snapshots', '--discard', managed($storeid));
+    run($scfg, \@remove, tolerate => 'missing', locked => 1);
     return;
 }
 
 sub volume_resize ($class, $scfg, $storeid, $volname, $bytes, $running = 0, $snapshot = undef, @) {
     die "A snapshot or a template cannot be resized; resize a clone\n" if $snapshot || is_template($volname);
+    claim($storeid, $scfg, $volname);
     run($scfg, ['volume', 'resize', volume($scfg, $volname), number($bytes)], unlimited => 1);
     # This waits until the device has grown, which qemu and resize2fs need next.
     $class->map_volume($storeid, $scfg, $volname) if -b device_link($storeid, $volname);
@@ -291,6 +337,7 @@ sub volume_resize ($class, $scfg, $storeid, $volname, $bytes, $running = 0, $sna
 }
 
 my sub rename_disk ($storeid, $scfg, $volname, $name) {
+    claim($storeid, $scfg, $volname, locked => 1, tolerate => 'missing');    # an interrupted rename has moved it
     unmap_with_snapshots($storeid, $scfg, $volname);
     run($scfg, ['volume', 'rename', volume($scfg, $volname), volume($scfg, $name)], locked => 1);
     return under_template((__PACKAGE__->parse_volname($volname))[3], $name);
@@ -312,12 +359,13 @@ sub create_base ($class, $storeid, $scfg, $volname, @) {
 sub clone_image ($class, $scfg, $storeid, $volname, $vmid, $snapshot = undef, @) {
     my $template = $snapshot ? undef : short_name($volname);
     my $origin = volume($scfg, $volname, $snapshot || $TEMPLATE_SNAPSHOT);
+    die "'$volname' is not a template; clone one of its snapshots\n" if $template && !is_template($volname);
+    claim($storeid, $scfg, $volname, locked => 1);
     if ($template) {
-        die "'$volname' is not a template; clone one of its snapshots\n" if !is_template($volname);
         run($scfg, ['volume', 'snapshot', 'create', $origin], tolerate => 'exists', locked => 1);
     }
     my $name = new_name($storeid, $scfg, $vmid);
-    run($scfg, ['volume', 'clone', $origin, volume($scfg, $name)], locked => 1);
+    run($scfg, ['volume', 'clone', $origin, volume($scfg, $name), managed($storeid)], locked => 1);
     return under_template($template, $name);
 }
 
@@ -332,19 +380,28 @@ sub volume_snapshot_needs_fsfreeze (@) { return 1 }
 sub volume_rollback_is_possible (@) { return 1 }
 
 sub volume_snapshot ($class, $scfg, $storeid, $volname, $snapshot, @) {
-    run($scfg, ['volume', 'snapshot', 'create', volume($scfg, $volname, $snapshot)], unlimited => 1);
+    my $name = volume($scfg, $volname, $snapshot);
+    claim($storeid, $scfg, $volname);
+    run($scfg, ['volume', 'snapshot', 'create', $name], unlimited => 1);
     return;
 }
 
+# Proxmox has told its user that the present state is lost, so a state that cannot be kept is no obstacle.
 sub volume_snapshot_rollback ($class, $scfg, $storeid, $volname, $snapshot, @) {
+    my @rollback = ('volume', 'rollback', volume($scfg, $volname, $snapshot));
+    claim($storeid, $scfg, $volname, tolerate => 'missing');
     $class->unmap_volume($storeid, $scfg, $volname);
-    run($scfg, ['volume', 'rollback', volume($scfg, $volname, $snapshot)], unlimited => 1);
+    my $result = attempt($scfg, \@rollback, unlimited => 1);
+    return if !$result->{code};
+    die "$result->{message}\n" if !any { $_ eq $result->{reason} } qw(no-space damaged);
+    run($scfg, [@rollback, '--discard'], unlimited => 1);
     return;
 }
 
 sub volume_snapshot_delete ($class, $scfg, $storeid, $volname, $snapshot, @) {
     $class->unmap_volume($storeid, $scfg, $volname, $snapshot);
     my $name = volume($scfg, $volname, $snapshot);
+    claim($storeid, $scfg, $volname, tolerate => 'missing');
     run($scfg, ['volume', 'snapshot', 'rm', $name], tolerate => 'missing', unlimited => 1);
     return;
 }
@@ -384,7 +441,8 @@ sub volume_import ($class, $scfg, $storeid, $stream, $volname, $format, $snapsho
         sysread $stream, $header, 8 - length $header, length $header or die "The stream of '$volname' has no size\n";
     }
     my $volume = volume($scfg, $name);
-    run($scfg, ['volume', 'import', '--format=raw', policy($scfg), q{-}, $volume], unlimited => 1, input => $stream);
+    my @import = ('volume', 'import', '--format=raw', policy($scfg), managed($storeid), q{-}, $volume);
+    run($scfg, \@import, unlimited => 1, input => $stream);
 
     my ($expected, $received) = (unpack('Q<', $header), scalar $class->volume_size_info($scfg, $storeid, $name));
     if ($received < $expected) {
