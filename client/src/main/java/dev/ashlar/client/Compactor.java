@@ -1,9 +1,11 @@
 package dev.ashlar.client;
 
 import dev.ashlar.client.internal.compact.Compaction;
+import dev.ashlar.client.internal.compact.Reencoder;
 import dev.ashlar.client.internal.level1.Compatibility;
 import dev.ashlar.protocol.AshlarException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.BooleanSupplier;
@@ -76,5 +78,11 @@ public final class Compactor {
     compaction.limitNarrowRoundsTo(
         id -> ((id * 0x9E3779B97F4A7C15L) >>> 32) % shares == share, useReserve);
     return compatibility.compact(compaction, proceed, true, minPackAge);
+  }
+
+  /** Moves the data of files to the policy that they have got, and waits for that. */
+  public static void finishReencoding(AshlarFileSystem files, List<Long> inodes, String policy)
+      throws AshlarException {
+    Reencoder.finish(files.services(), inodes, policy);
   }
 }

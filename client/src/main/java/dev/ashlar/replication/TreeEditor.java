@@ -12,6 +12,7 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
@@ -482,7 +483,10 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
       if (differs) {
         live = successor(old, live, !isLocked);
       }
-      if (mode.isLocal() && !live.policy().equals(wanted.policy())) {
+      // A restore takes no file's redundancy away.
+      if (mode.isLocal()
+          && !live.policy().equals(wanted.policy())
+          && Policy.parse(wanted.policy()).m() > 0) {
         try {
           live = fs.setPolicy(live.inode(), wanted.policy());
         } catch (AshlarException e) {

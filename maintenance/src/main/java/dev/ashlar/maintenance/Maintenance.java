@@ -28,6 +28,9 @@ public final class Maintenance {
     worker.runOnPrimary(
         "lifecycle",
         (files, _) -> new LifecycleJob(files, System::nanoTime, files.admin()::trustedTime));
+    worker.runOnPrimary(
+        "default-policy",
+        (files, proceed) -> new DefaultPolicyFollower(files, proceed, System::nanoTime));
     worker.runEverywhere(
         "re-encoder",
         BackgroundReencoding.MEMORY_BYTES,

@@ -15,6 +15,7 @@ import dev.ashlar.cli.transfer.Tasks;
 import dev.ashlar.cli.transfer.TreeWalk;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
+import dev.ashlar.files.internal.DefaultPolicyChanges;
 import dev.ashlar.files.internal.PolicyCheck;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
@@ -69,7 +70,7 @@ public final class PolicyCommand extends ActionCommand {
                 false,
                 "re-encode all files below a directory, without following symbolic links"),
             CommandOptions.flag(
-                "force", "move the data to the SSDs even if they seem to lack the space"),
+                "force", "accept a policy without redundancy, or SSDs that seem to lack the space"),
             CommandOptions.value(
                 "parallel", "N", "files to re-encode in parallel (default " + PARALLEL + ")")),
         Action.of(
@@ -77,6 +78,9 @@ public final class PolicyCommand extends ActionCommand {
             "show or change the cluster's policy for new files whose directories set none",
             PolicyCommand::showOrSetDefault,
             CommandOptions.flag("force", "accept a policy without redundancy"),
+            CommandOptions.flag(
+                "reencode",
+                "also re-encode the files that only had the previous default, in the background"),
             CommandOptions.flag("json", "print a JSON object")));
   }
 
@@ -132,6 +136,9 @@ public final class PolicyCommand extends ActionCommand {
       if (!Policy.parse(policy).ssd()) { // the masters refuse those
         PolicyCheck.requireEnoughDisks(connection.fs(), Policy.parse(policy));
       }
+      if (in.has("reencode")) {
+        new DefaultPolicyChanges(connection.fs()).announce(policy);
+      }
       String outcome = connection.fs().admin().administer("default-policy", List.of(policy));
       if (in.has("json")) {
         out.println(Json.pretty(Map.of("policy", policy)));
@@ -139,9 +146,11 @@ public final class PolicyCommand extends ActionCommand {
       }
       out.println(outcome + ".");
       out.println(
-          "Existing files keep their policies. "
-              + ShellWords.command("ashlar policy set -r PATH %s", policy)
-              + " re-encodes them.");
+          in.has("reencode")
+              ? "The files that only had the previous default follow in the background; see 'ashlar jobs'."
+              : "Existing files keep their policies. "
+                  + ShellWords.command("ashlar policy set -r PATH %s", policy)
+                  + " re-encodes them.");
       String ofRoot = connection.files().resolve("/", true).attr().policy();
       if (!ofRoot.isEmpty() && !ofRoot.equals(policy)) {
         out.println(
@@ -173,6 +182,13 @@ public final class PolicyCommand extends ActionCommand {
       }
       FeatureLevel.require(
           connection.fs().featureLevel(), FeatureLevel.EXTENTS, "Re-encoding files");
+      if (Policy.parse(policy).m() == 0
+          && !in.has("force")
+          && (attr.isDirectory() || !attr.policy().equals(policy))) {
+        throw new FailedException(
+            "With %s, one failed disk would destroy the data in %s: choose a policy with parity, such as mirror-2, or add --force"
+                .formatted(policy, path));
+      }
       if (Policy.parse(policy).ssd() && !in.has("force")) {
         requireSsdSpace(connection, attr, policy);
       }

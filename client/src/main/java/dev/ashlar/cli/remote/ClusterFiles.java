@@ -22,6 +22,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.OutgrownPolicies;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.MasterReply;
@@ -38,6 +39,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.ServiceLoader;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /** {@link RemoteFiles} of a real cluster. */
 public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements RemoteFiles {
@@ -113,8 +115,15 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   }
 
   @Override
-  public Attr commit(FileWriter writer, FileAttributes wanted) throws AshlarException {
+  public Attr commit(FileWriter writer, @Nullable FileAttributes wanted, boolean hasChosenPolicy)
+      throws AshlarException {
     CommitOptions options = CommitOptions.DEFAULT;
+    if (hasChosenPolicy && fs.featureLevel() >= FeatureLevel.CHOSEN_POLICIES) {
+      options = options.withXattr(OutgrownPolicies.CHOSEN_XATTR, new byte[] {1});
+    }
+    if (wanted == null) {
+      return writer.commit(options);
+    }
     if (fs.featureLevel() >= FeatureLevel.FILE_COMMITS) {
       Map<String, byte[]> xattrs = new TreeMap<>(wanted.xattrs());
       xattrs.putIfAbsent(

@@ -19,6 +19,7 @@ import java.io.UncheckedIOException;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The operations that the file commands need, as in {@link dev.ashlar.client.AshlarFileSystem}.
@@ -58,7 +59,9 @@ public interface RemoteFiles extends RemoteNames {
   /**
    * Commits a file, which was staged with their mode, with as many of its attributes as allowed.
    */
-  default Attr commit(FileWriter writer, FileAttributes attributes) throws AshlarException {
+  default Attr commit(
+      FileWriter writer, @Nullable FileAttributes attributes, boolean hasChosenPolicy)
+      throws AshlarException {
     return writer.commit();
   }
 

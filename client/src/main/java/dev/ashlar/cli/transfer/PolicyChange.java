@@ -32,6 +32,7 @@ public final class PolicyChange {
   private final Semaphore transfers;
   private final Progress progress;
   private final String policy;
+  private boolean isSingleFile;
 
   /**
    * @param transfers how many of the tasks may move data at a time
@@ -53,7 +54,8 @@ public final class PolicyChange {
   public void apply(TreeWalk.Node root) throws IOException {
     // All policies are set before any data moves. New files then get the new policy at once, and
     // clones within the tree keep sharing their data.
-    if (root.attr().isDirectory()) {
+    isSingleFile = !root.attr().isDirectory();
+    if (!isSingleFile) {
       files.setDirectoryPolicy(root.attr().inode(), policy);
     }
     visit(root, this::prepare);
@@ -76,7 +78,7 @@ public final class PolicyChange {
     Attr attr = node.attr();
     if (attr.type() == FileType.FILE) {
       progress.expect(1, attr.size());
-      if (!attr.policy().equals(policy)) {
+      if (!attr.policy().equals(policy) || isSingleFile) { // which records the choice
         tasks.start(node.path(), () -> setPolicy(attr.inode()));
       }
     } else if (attr.isDirectory() && !attr.policy().isEmpty() && !attr.policy().equals(policy)) {

@@ -401,7 +401,7 @@ public final class Put {
   private Attr commit(FileWriter writer, Place place, @Nullable FileAttributes given)
       throws IOException {
     files.protectVolumes(place.parent(), place.name());
-    return given == null ? writer.commit() : files.commit(writer, given);
+    return files.commit(writer, given, !stage.policy().isEmpty());
   }
 
   private static void awaitSignal(Place place) throws IOException {

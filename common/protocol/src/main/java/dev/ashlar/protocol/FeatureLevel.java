@@ -222,6 +222,9 @@ public final class FeatureLevel {
   /** Credentials with a volume limit cover the volumes that they have removed and that are kept. */
   public static final int KEPT_VOLUMES = 8;
 
+  /** A file follows a new default policy unless someone has chosen its own. */
+  public static final int CHOSEN_POLICIES = 8;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 8;
 

@@ -334,7 +334,7 @@ final class Cluster implements AutoCloseable {
     String chosen =
         PolicyChoice.after(present, disksPerHost(isHard.and(isNew.negate())), disksPerHost(isHard));
     if (grows && !chosen.equals(present)) {
-      run("policy", "default", chosen, "--force");
+      run("policy", "default", chosen, "--force", "--reencode");
     }
   }
 

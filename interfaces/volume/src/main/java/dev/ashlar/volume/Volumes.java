@@ -8,6 +8,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.OutgrownPolicies;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.damage.LostPiece;
 import dev.ashlar.protocol.message.Command;
@@ -159,6 +160,9 @@ public final class Volumes {
     renamer.requireFinished(name);
     try (UnfinishedLog file = new UnfinishedLog(catalog, name)) {
       long inode = fs.mknod(file.directory, file.name, Catalog.FILE_MODE, policy).inode();
+      if (!policy.isEmpty()) {
+        fs.setxattr(inode, OutgrownPolicies.CHOSEN_XATTR, new byte[] {1}, false, false);
+      }
       LeasedLog log = attacher.leaseNew(name, inode);
       try (AttachedVolume volume = attacher.serve(name, log, true)) {
         volume.resize(content.writeTo(volume));

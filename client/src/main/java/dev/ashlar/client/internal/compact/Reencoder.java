@@ -81,6 +81,12 @@ public final class Reencoder {
     }
   }
 
+  /** Like {@link #run} for files that have the policy. Fails if one has got another meanwhile. */
+  public static void finish(ClientServices services, List<Long> inodes, String policy)
+      throws AshlarException {
+    new Reencoder(services, (_, _) -> {}).convert(inodes, CodeCache.policy(policy));
+  }
+
   private void convert(List<Long> inodes, Policy policy) throws AshlarException {
     long nextPassNs = services.world().nanoTime();
     for (List<Long> left = unfinished(inodes, policy);

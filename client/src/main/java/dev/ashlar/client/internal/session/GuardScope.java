@@ -79,10 +79,10 @@ public final class GuardScope {
     };
   }
 
-  /** Each listing starts with the newest snapshot below the given id. */
+  /** Both listings start with the snapshot: one goes down from an id, and the other up. */
   private boolean exists(Precondition.Snapshot m) throws AshlarException {
     var plain = new TreeRequest.ListSnapshots(m.directory(), m.id() + 1);
-    var safety = new TreeRequest.ListSafetySnapshots(m.directory(), m.id() + 1);
+    var safety = new TreeRequest.ListSafetySnapshots(m.directory(), m.id() - 1);
     return masters.query(plain, TreeReply.SnapshotPage.class).snapshots().stream()
             .anyMatch(each -> each.id() == m.id())
         || Calls.orElse(

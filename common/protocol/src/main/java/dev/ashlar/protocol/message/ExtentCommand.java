@@ -205,9 +205,17 @@ public sealed interface ExtentCommand extends Command.Extension {
   /**
    * Sets the policy of a file, even one that is being written. Its data keeps the old encoding
    * until it is relocated. Answered by {@link MasterReply.AttrReply}.
+   *
+   * @param outgrown from feature level 8: if not empty, the file changes only if it has this
+   *     policy, nobody has chosen it, and the new one is the default. If empty, the new policy
+   *     counts as chosen
    */
   @Tag(1005)
-  record SetFilePolicy(long inode, String policy) implements ExtentCommand {}
+  record SetFilePolicy(long inode, String policy, String outgrown) implements ExtentCommand {
+    public SetFilePolicy(long inode, String policy) {
+      this(inode, policy, "");
+    }
+  }
 
   /**
    * Like {@link SetFilePolicy}, also for a locked object, which cannot get less parity. It needs

@@ -17,6 +17,7 @@ import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.internal.OutgrownPolicies;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -115,7 +116,7 @@ public final class ExtentCommands {
     InodeRow file = Inodes.file(c, m.inode());
     Attr old = file.attr();
     String policy = Inodes.requestedPolicy(c, m.policy()).toString();
-    if (policy.equals(old.policy()) || NodeType.of(old).isSpecial()) {
+    if (NodeType.of(old).isSpecial() || !noteChoice(m, old) || policy.equals(old.policy())) {
       return new MasterReply.AttrReply(old);
     }
     leases.requireIdle(m.inode());
@@ -139,5 +140,20 @@ public final class ExtentCommands {
     attr = Attrs.content(attr, old.size(), old.version() + 1, old.modifiedNs(), attr.changedNs());
     c.putAttr(file, attr);
     return new MasterReply.AttrReply(attr);
+  }
+
+  /** Records a choice. Returns false for a change of the default that does not concern the file. */
+  private boolean noteChoice(SetFilePolicy m, Attr file) {
+    if (!c.has(FeatureLevel.CHOSEN_POLICIES)) {
+      return true;
+    }
+    byte[] chosen = Inodes.xattrKey(m.inode(), OutgrownPolicies.CHOSEN_XATTR);
+    if (!m.outgrown().isEmpty()) {
+      return file.policy().equals(m.outgrown())
+          && c.bytes(chosen) == null
+          && m.policy().equals(c.cluster().policy());
+    }
+    c.put(chosen, new byte[] {1});
+    return true;
   }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.internal.names;
 
+import dev.ashlar.protocol.internal.OutgrownPolicies;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectVersion;
@@ -47,7 +48,15 @@ public final class BucketXattrs {
 
   /** The masters do not list these, and do not count them as changes of a tree. */
   public static final Set<String> UNLISTED =
-      Set.of(ObjectLock.XATTR, TAGGED, MOVED, COPY_NOTE, DRAFT);
+      Set.of(
+          ObjectLock.XATTR,
+          TAGGED,
+          MOVED,
+          COPY_NOTE,
+          OutgrownPolicies.XATTR,
+          OutgrownPolicies.FOLLOWED_XATTR,
+          OutgrownPolicies.CHOSEN_XATTR,
+          DRAFT);
 
   public static final Set<String> PUBLIC_ACCESS = Set.of(POLICY, ACL);
   public static final Set<String> SETTINGS =
