@@ -7,6 +7,7 @@ import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.names.ReservedNames;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -128,9 +129,15 @@ public final class VolumeGuard {
       return;
     }
     if (name.contains("@") && !onlyAttached) {
-      throw refusal(path + " is a snapshot; to remove it, use 'ashlar volume rm " + name + "'");
+      throw refusal(
+          path
+              + " is a snapshot; to remove it, use "
+              + ShellWords.command("ashlar volume rm %s", name));
     }
-    String commands = "'ashlar volume rm " + name + "' or 'ashlar volume rename " + name + " NEW'";
+    String commands =
+        ShellWords.command("ashlar volume rm %s", name)
+            + " or "
+            + ShellWords.command("ashlar volume rename %s NEW", name);
     List<String> reasons = new ArrayList<>();
     Optional<String> user = userHost(file.inode());
     user.ifPresent(host -> reasons.add("is attached on " + host));

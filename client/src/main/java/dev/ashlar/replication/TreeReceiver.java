@@ -11,10 +11,10 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
+import dev.ashlar.replication.internal.NewDirectories;
 import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.replication.internal.TreeLock;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.OptionalLong;
@@ -77,7 +77,9 @@ public final class TreeReceiver implements Replica.Receiver {
     this.header = header;
     this.notices = notices;
 
-    directory = (header.base().isEmpty() ? fs.mkdirs(path, 0755) : fs.resolve(path).attr()).inode();
+    directory =
+        (header.base().isEmpty() ? fs.mkdirs(path, NewDirectories.MODE) : fs.resolve(path).attr())
+            .inode();
     lock = new TreeLock(fs, directory);
   }
 
@@ -100,10 +102,7 @@ public final class TreeReceiver implements Replica.Receiver {
           ErrorCode.INVALID, "This is the stream of a volume: use 'ashlar volume receive'");
     }
     FeatureLevel.require(fs.featureLevel(), FeatureLevel.SNAPSHOTS, "Receiving a snapshot");
-    List<String> missing = new ArrayList<>();
-    for (String at = Paths.normalize(path); !exists(fs, at); at = Paths.parent(at)) {
-      missing.add(at);
-    }
+    List<String> missing = NewDirectories.upTo(fs, path).paths();
     TreeReceiver receiver = null;
     try {
       receiver = new TreeReceiver(fs, world, path, header, notices, missing);

@@ -28,7 +28,9 @@ public final class CpCommand extends FileCommand {
         TARGET is an existing directory or the name of the copy. A copy shares its stored data and its
         policy with the source, so it takes no space and adds no redundancy. Changing one does not affect
         the other. Each file is cloned atomically; a tree is cloned file by file.
-        -r preserves symbolic links, modes, modification times and directory policies.
+        A file that is replaced keeps its owner, mode and ACL. A new one gets the mode of its source, less the umask.
+        -r preserves symbolic links, the modes of new files and directories, modification times and
+        directory policies.
         As in sync, the paths may be written :/PATH. For local files, use put and get.
         """,
         "ashlar cp /images/base.raw /images/vm1.raw",

@@ -35,9 +35,10 @@ public final class PutCommand extends FileCommand {
         As in sync, REMOTE may be written :/PATH.
         Each file appears atomically once it is durable; an interrupted put leaves the old file in place,
         and is resumed for a large file. A file that is replaced keeps its owner, mode and ACL.
+        A new file gets the mode of its source, or 0644 for standard input, less the umask.
         A file that shrinks or is modified while it is being read is not stored. A file that only grows is
         stored at its original length, with a warning. Holes in sparse files are preserved.
-        -r preserves symbolic links, modification times (years 1678 to 2261), and the modes of new files.
+        -r preserves symbolic links, modification times (years 1678 to 2261), and the modes of new files and directories.
         Names and link targets keep their bytes. Local paths are limited to 4095 bytes.
         """,
         "ashlar put report.pdf /docs/",

@@ -135,7 +135,7 @@ public final class Copy {
         source, to.place() == null ? to.directoryPath() : Paths.parent(to.place().path()));
     Attr into = to.directory();
     if (name.isEmpty() && into != null) {
-      RemoteTree.Directory target = new RemoteTree.Directory(into.inode(), false);
+      RemoteTree.Directory target = RemoteTree.Directory.existing(into);
       TreeWalk.walk(
           files::listCurrent, tasks, source, target, new Cloner(source, to.directoryPath(), false));
     } else {
@@ -224,7 +224,8 @@ public final class Copy {
     }
 
     RemoteTree.Directory open(Attr source, Place place) throws IOException {
-      RemoteTree.Directory target = tree.openDirectory(place);
+      RemoteTree.Directory target =
+          tree.openDirectory(place, RemoteTree.modeWithoutAcl(files, source));
       if (target.inode() == root.attr().inode()) {
         throw intoItself(root);
       }

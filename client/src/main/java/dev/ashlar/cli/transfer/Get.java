@@ -17,6 +17,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -47,6 +48,7 @@ public final class Get implements AutoCloseable {
   private static final int MAX_PENDING_DIRECTORIES = 2048;
   private static final int RANGES_PER_PAGE = 1024;
   private static final int OWNER_ALL = 0700;
+  private static final int STICKY = 01000;
 
   private final RemoteFiles files;
   private final VolumeLogs volumes;
@@ -56,12 +58,17 @@ public final class Get implements AutoCloseable {
   private final TemporaryFiles temporary = new TemporaryFiles();
 
   /** Directories that still need their mode and time, each after its subdirectories. */
-  private final LinkedHashMap<Path, Attr> directories = new LinkedHashMap<>();
+  private final LinkedHashMap<Path, Pending> directories = new LinkedHashMap<>();
 
   /** Directories with new entries, which are not durable until the directory is synced. */
   private final Set<Path> changed = ConcurrentHashMap.newKeySet();
 
   private final Set<String> lostAttributes = ConcurrentHashMap.newKeySet();
+
+  private record Pending(int mode, long modifiedNs) {}
+
+  private record Level(Path path, int mode) {}
+
   private Targets targets = new Targets(List.of());
   private OwnMounts mounts = OwnMounts.NONE;
 
@@ -116,7 +123,7 @@ public final class Get implements AutoCloseable {
   void flush() throws IOException {
     tasks.join();
     directories.forEach(
-        (path, attr) -> tasks.guard(path.toString(), () -> setAttributes(path, attr)));
+        (path, pending) -> tasks.guard(path.toString(), () -> setAttributes(path, pending)));
     for (Path directory : changed) {
       tasks.start(directory.toString(), () -> sync(directory));
     }
@@ -177,41 +184,55 @@ public final class Get implements AutoCloseable {
   private void directory(Attr attr, String path, Path target, boolean typed) throws IOException {
     // A directory that the user named keeps its attributes, unless it is an earlier read-only copy.
     boolean untouched = typed && Files.isDirectory(target) && !isReadOnlyCopy(target, attr);
-    if (!untouched) {
-      prepareDirectory(target);
-    }
+    Level top = untouched ? new Level(target, 0) : open(target, attr);
     Predicate<TreeWalk.Node> isLoop = mounts.loopsOfDownload(path, target, progress);
-    TreeWalk.Visitor<Path> visitor =
+    TreeWalk.Visitor<Level> visitor =
         new TreeWalk.Visitor<>() {
           @Override
-          public @Nullable Path enter(TreeWalk.Node directory, Path parent) throws IOException {
+          public @Nullable Level enter(TreeWalk.Node directory, Level parent) throws IOException {
             if (isLoop.test(directory)
                 || volumes.skips(directory.attr().inode(), directory.path())) {
               return null;
             }
-            Path local = below(parent, directory.name());
-            prepareDirectory(local);
-            return local;
+            return open(below(parent.path, directory.name()), directory.attr());
           }
 
           @Override
-          public void entry(TreeWalk.Node entry, Path parent) throws IOException {
+          public void entry(TreeWalk.Node entry, Level parent) throws IOException {
             if (!entry.attr().isDirectory()) {
-              Get.this.entry(entry.attr(), entry.path(), below(parent, entry.name()), true, false);
+              Get.this.entry(
+                  entry.attr(), entry.path(), below(parent.path, entry.name()), true, false);
             }
           }
 
           @Override
-          public void leave(TreeWalk.Node directory, Path local) throws IOException {
-            if (!untouched || !local.equals(target)) {
-              directories.putLast(local, directory.attr());
+          public void leave(TreeWalk.Node directory, Level local) throws IOException {
+            if (!untouched || !local.equals(top)) {
+              directories.putLast(
+                  local.path, new Pending(local.mode, directory.attr().modifiedNs()));
             }
             if (directories.size() >= MAX_PENDING_DIRECTORIES) {
               flush();
             }
           }
         };
-    TreeWalk.walk(files::listCurrent, tasks, TreeWalk.Node.root(path, attr), target, visitor);
+    TreeWalk.walk(files::listCurrent, tasks, TreeWalk.Node.root(path, attr), top, visitor);
+  }
+
+  /**
+   * Prepares a directory, which is never open to more users than its source or than it was before.
+   */
+  private Level open(Path target, Attr source) throws IOException {
+    int mode = RemoteTree.modeWithoutAcl(files, source);
+    if (Files.isDirectory(target, LinkOption.NOFOLLOW_LINKS)) {
+      int present = LocalAttributes.mode(target);
+      mode = Modes.within(mode, present) | (present & STICKY);
+      if (Modes.within(present, mode) != present) {
+        LocalAttributes.setMode(target, Modes.within(present, mode));
+      }
+    }
+    prepareDirectory(target, mode);
+    return new Level(target, mode);
   }
 
   private static boolean isReadOnlyCopy(Path directory, Attr source) throws IOException {
@@ -221,6 +242,10 @@ public final class Get implements AutoCloseable {
 
   /** Creates a directory, or makes an existing one writable until it gets its final mode. */
   void prepareDirectory(Path target) throws IOException {
+    prepareDirectory(target, OWNER_ALL);
+  }
+
+  private void prepareDirectory(Path target, int newMode) throws IOException {
     if (Files.isDirectory(target, LinkOption.NOFOLLOW_LINKS)) {
       int mode = LocalAttributes.mode(target);
       if ((mode & OWNER_ALL) != OWNER_ALL) {
@@ -235,7 +260,8 @@ public final class Get implements AutoCloseable {
     } else {
       try {
         Files.createDirectory(
-            target, PosixFilePermissions.asFileAttribute(LocalAttributes.permissions(OWNER_ALL)));
+            target,
+            PosixFilePermissions.asFileAttribute(LocalAttributes.permissions(newMode | OWNER_ALL)));
       } catch (FileSystemException e) {
         throw RefusedNames.explain(e, target, target.resolveSibling("."));
       }
@@ -372,7 +398,8 @@ public final class Get implements AutoCloseable {
       throws IOException {
     Attr attr = reader.attr();
     // The mode is set at creation, so that the umask applies.
-    int mode = given == null ? attr.mode() | 0600 : 0600;
+    int sourceMode = given == null ? RemoteTree.modeWithoutAcl(files, attr) : 0;
+    int mode = sourceMode | 0600;
     // A salvaged file is not resumed: the next run would not know of its zeros.
     try (PartFile part =
         salvaging == null
@@ -385,7 +412,7 @@ public final class Get implements AutoCloseable {
       if (given != null) {
         apply(part.path(), given);
       } else if (keep) {
-        LocalAttributes.setMode(part.path(), attr.mode());
+        LocalAttributes.setMode(part.path(), sourceMode);
       }
       part.force();
       publish(part.path(), target);
@@ -484,9 +511,9 @@ public final class Get implements AutoCloseable {
     }
   }
 
-  private void setAttributes(Path path, Attr attr) throws IOException {
-    LocalAttributes.setModified(path, attr.modifiedNs(), path, progress);
-    LocalAttributes.setMode(path, attr.mode());
+  private void setAttributes(Path path, Pending pending) throws IOException {
+    LocalAttributes.setModified(path, pending.modifiedNs, path, progress);
+    LocalAttributes.setMode(path, pending.mode);
   }
 
   @Override

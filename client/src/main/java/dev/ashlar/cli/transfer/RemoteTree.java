@@ -1,32 +1,48 @@
 package dev.ashlar.cli.transfer;
 
 import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Builds the destination tree of put and cp. New directories stay private until their content is
- * complete; then they get their mode and time. For one thread.
+ * Builds the destination tree of put and cp. A directory is never open to more users than its
+ * source, or than it was before. It gets its final mode and time once its content is complete. For
+ * one thread.
  */
 final class RemoteTree {
   private static final int MAX_PENDING_DIRECTORIES = 2048;
+  private static final int STICKY = 01000;
 
   /**
    * A destination directory.
    *
    * @param created whether this copy created it, so that its names need no lookup
+   * @param limit the rights that it may give to the group and to other users
    */
-  record Directory(long inode, boolean created) {}
+  record Directory(long inode, boolean created, int limit) {
+    Directory(long inode, boolean created) {
+      this(inode, created, 0777);
+    }
+
+    static Directory existing(Attr directory) {
+      return new Directory(directory.inode(), false, directory.mode());
+    }
+  }
 
   private record Pending(String path, AttrChange attributes) {}
 
@@ -47,25 +63,65 @@ final class RemoteTree {
     return new Place(parent.inode, name, path, existing);
   }
 
-  /** Creates a directory or merges into an existing one. Never follows a symbolic link. */
-  Directory openDirectory(Place place) throws IOException {
+  /**
+   * Creates a directory or merges into an existing one. Never follows a symbolic link.
+   *
+   * @param mode the source's, as it would be without an ACL
+   */
+  Directory openDirectory(Place place, int mode) throws IOException {
     targets.checkDirectory(place);
     Attr existing = place.existing();
     if (existing == null) {
-      return new Directory(files.mkdir(place.parent(), place.name(), 0700).inode(), true);
+      return new Directory(
+          files.mkdir(place.parent(), place.name(), (mode & 01777) | 0700).inode(), true, 0777);
     }
     if (!existing.isDirectory()) {
       throw new FailedException(
           place.path() + " is in the way: cannot replace a non-directory with a directory");
     }
-    return new Directory(existing.inode(), false);
+    int closed = Modes.within(existing.mode(), mode);
+    if (closed != existing.mode()) { // before a file of the source appears in it
+      existing = files.setattr(existing.inode(), AttrChange.NONE.mode(closed));
+    }
+    return Directory.existing(existing);
+  }
+
+  /**
+   * As with cp, a file that is replaced keeps its attributes. Returns null if there is none.
+   * Thread-safe.
+   */
+  @Nullable FileAttributes kept(Place place) throws IOException {
+    Attr old = place.existing();
+    return old == null || NodeType.of(old) != NodeType.FILE
+        ? null
+        : FileAttributes.keptFrom(old, xattrs(files, old));
+  }
+
+  Directory openDirectory(Place place) throws IOException {
+    return openDirectory(place, 0700);
+  }
+
+  /** None for a file that has vanished, or whose attributes these credentials cannot list. */
+  static Map<String, byte[]> xattrs(RemoteFiles files, Attr file) throws IOException {
+    return Calls.orElse(
+        () -> files.xattrs(file.inode()), Map.of(), ErrorCode.NOT_FOUND, ErrorCode.PERMISSION);
+  }
+
+  /** The mode for a copy that does not get the ACL. */
+  static int modeWithoutAcl(RemoteFiles files, Attr file) throws IOException {
+    return Modes.withoutAcl(file.mode(), xattrs(files, file).get(Acl.ACCESS));
   }
 
   /** Call after all tasks that write into the directory have been started. */
   void closeDirectory(Directory directory, String path, int mode, long modifiedNs)
       throws IOException {
     pending.put(
-        directory.inode, new Pending(path, AttrChange.NONE.mode(mode).modifiedNs(modifiedNs)));
+        directory.inode,
+        new Pending(
+            path,
+            AttrChange.NONE
+                .mode(Modes.within(mode, directory.limit) | (directory.limit & STICKY))
+                .modifiedNs(modifiedNs)));
     if (pending.size() >= MAX_PENDING_DIRECTORIES) {
       flush();
     }

@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.names.CopyHolds;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
@@ -74,8 +75,12 @@ public final class Promotion {
       if (state.role().isReadOnly() && !state.siteJob().isEmpty()) {
         throw new AshlarException(
             ErrorCode.CONFLICT,
-            "%1$s belongs to job %2$s, which fails over as a whole: run 'ashlar replication promote %2$s', or get writable clones with 'ashlar replication drill %2$s'"
-                .formatted(state.title(), state.siteJob()));
+            "%s belongs to job %s, which fails over as a whole: run %s, or get writable clones with %s"
+                .formatted(
+                    state.title(),
+                    state.siteJob(),
+                    ShellWords.command("ashlar replication promote %s", state.siteJob()),
+                    ShellWords.command("ashlar replication drill %s", state.siteJob())));
       }
     }
   }

@@ -1,6 +1,7 @@
 package dev.ashlar.replication.internal;
 
 import dev.ashlar.client.DirectoryQuotas;
+import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -204,9 +205,9 @@ public record ReplicationJob(
         .ifPresent(state ->
             notices.accept(
                 state.title()
-                    + " is read-only from now on. '"
+                    + " is read-only from now on. "
                     + state.listingCommand()
-                    + "' lists the writes that the copy lacks, which a failback keeps in a snapshot"));
+                    + " lists the writes that the copy lacks, which a failback keeps in a snapshot"));
     return true;
   }
 
@@ -498,7 +499,23 @@ public record ReplicationJob(
   /** Both sides may have the same name, and a remedy such as a detach must not hit the source. */
   private Replica.Receiver receive(Change.Header header, boolean force) throws IOException {
     try {
-      return to.replica.receive(header, force);
+      if (!(header.base().isEmpty()
+          && from.replica instanceof DirectoryReplica source
+          && to.replica instanceof DirectoryReplica copy)) {
+        return to.replica.receive(header, force);
+      }
+      NewDirectories parents =
+          NewDirectories.upTo(copy.fs(), Paths.parent(Paths.normalize(copy.path())));
+      Replica.Receiver receiver = copy.receive(header, force);
+      try {
+        parents.follow(source.fs(), Paths.parent(Paths.normalize(source.path())));
+        return receiver;
+      } catch (IOException | RuntimeException e) {
+        try (receiver) {
+          receiver.undo();
+          throw e;
+        }
+      }
     } catch (AshlarException e) {
       throw atCopy(e);
     }

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.concurrent.Retry;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.volume.engine.Volume;
@@ -247,9 +248,8 @@ record Attacher(
         name.title()
             + " is attached by "
             + user.orElse("another process")
-            + "; disconnect its clients first, wait 15 s if that process has died, or run 'ashlar volume detach --force "
-            + name
-            + "'");
+            + "; disconnect its clients first, wait 15 s if that process has died, or run "
+            + ShellWords.command("ashlar volume detach --force %s", name));
   }
 
   /**

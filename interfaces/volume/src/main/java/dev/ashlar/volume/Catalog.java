@@ -13,6 +13,7 @@ import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Precondition;
@@ -125,9 +126,10 @@ final class Catalog {
             new AshlarException(
                 ErrorCode.NOT_FOUND,
                 name.title()
-                    + " does not exist; see 'ashlar volume "
-                    + (name.isSnapshot() ? "info " + name.volume() : "list")
-                    + "'"));
+                    + " does not exist; see "
+                    + (name.isSnapshot()
+                        ? ShellWords.command("ashlar volume info %s", name.volume())
+                        : "'ashlar volume list'")));
   }
 
   /** The directory that has the log of a snapshot, which must be the volume's own. */

@@ -111,8 +111,8 @@ record Remover(Catalog catalog, Attacher attacher) {
     return new AshlarException(
         ErrorCode.NOT_EMPTY,
         name.title()
-            + " has snapshots; remove them first, starting with 'ashlar volume rm "
-            + ShellWords.quote(snapshots.getFirst().name())
-            + "', or add --with-snapshots");
+            + " has snapshots; remove them first, starting with "
+            + ShellWords.command("ashlar volume rm %s", snapshots.getFirst().name())
+            + ", or add --with-snapshots");
   }
 }

@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.access.KeptVolumeNames;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.internal.files.StoreLinks;
@@ -92,11 +93,8 @@ record Renamer(Catalog catalog, Attacher attacher) {
             ErrorCode.EXISTS,
             "An interrupted rename left snapshots under the name "
                 + name
-                + "; finish it with 'ashlar volume rename "
-                + name
-                + " "
-                + volume
-                + "'");
+                + "; finish it with "
+                + ShellWords.command("ashlar volume rename %s %s", name, volume));
       }
       finish(entry.attr().inode(), volume);
     }

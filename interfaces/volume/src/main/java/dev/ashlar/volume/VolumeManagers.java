@@ -41,8 +41,13 @@ public final class VolumeManagers {
     if (!present.equals(manager)) {
       throw new AshlarException(
           ErrorCode.PERMISSION,
-          "%s is managed by %s, not by %s. If that no longer uses it, run 'ashlar volume unassign %s'"
-              .formatted(name.title(), present, manager, ShellWords.quote(name.toString())));
+          "%s is managed by %s, not by %s. If that no longer uses it, run %s"
+              .formatted(
+                  name.title(),
+                  present,
+                  manager,
+                  ShellWords.command(
+                      "ashlar volume unassign %s", ShellWords.quote(name.toString()))));
     }
   }
 

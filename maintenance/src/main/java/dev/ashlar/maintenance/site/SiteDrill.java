@@ -1,6 +1,7 @@
 package dev.ashlar.maintenance.site;
 
 import dev.ashlar.client.Guard;
+import dev.ashlar.client.Paths;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -12,6 +13,7 @@ import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Trees;
+import dev.ashlar.replication.internal.NewDirectories;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import java.io.IOException;
@@ -80,8 +82,10 @@ public final class SiteDrill {
     }
     throw new AshlarException(
         ErrorCode.EXISTS,
-        "%1$s is not marked as the directory of a drill, so it was left alone. Rename it, or remove it with 'ashlar rm -r %1$s'"
-            .formatted(ShellWords.quote(home(job))));
+        "%s is not marked as the directory of a drill, so it was left alone. Rename it, or remove it with %s"
+            .formatted(
+                ShellWords.quote(home(job)),
+                ShellWords.command("ashlar rm -r %s", ShellWords.quote(home(job)))));
   }
 
   public static void start(SiteAccess site, String name, Consumer<String> notices)
@@ -94,9 +98,8 @@ public final class SiteDrill {
     if (!clones(site, job).isEmpty() || findHome(site, job).isPresent()) {
       throw new AshlarException(
           ErrorCode.EXISTS,
-          "The clones of an earlier drill exist: remove them with 'ashlar replication drill "
-              + name
-              + " --end'");
+          "The clones of an earlier drill exist: remove them with "
+              + ShellWords.command("ashlar replication drill %s --end", name));
     }
     List<Member> members = job.members().stream().filter(member -> !member.removed()).toList();
     if (members.stream().anyMatch(member -> member.volume().isEmpty())) {
@@ -133,10 +136,11 @@ public final class SiteDrill {
   private static String clone(SiteAccess site, SiteJob job, Member member) throws IOException {
     if (member.volume().isEmpty()) {
       String path = home(job) + member.directory();
+      NewDirectories parents = NewDirectories.upTo(site.fs, Paths.parent(path));
+      long clone = site.fs.mkdirs(path, NewDirectories.MODE).inode();
+      parents.follow(site.fs, Paths.parent(member.directory()));
       new Trees(site.fs, site.world)
-          .cloneInto(
-              site.fs.snapshots().get(inode(site, member), member.round()),
-              site.fs.mkdirs(path, 0755).inode());
+          .cloneInto(site.fs.snapshots().get(inode(site, member), member.round()), clone);
       return path;
     }
     VolumeName clone = VolumeName.parse(volumePrefix(job) + member.volume());

@@ -7,6 +7,7 @@ import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.CommandChannel;
 import dev.ashlar.protocol.internal.concurrent.Retry;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
@@ -152,8 +153,11 @@ final class SiteRound {
         && job(name).newestCommon().isEmpty()) {
       throw new AshlarException(
           ErrorCode.NOT_EMPTY,
-          "%s: the site at %s has other data under this name. Rename or remove it there, or replace it with 'ashlar replication sync %s --force', which keeps it in a snapshot"
-              .formatted(name, to.address, source.name()));
+          "%s: the site at %s has other data under this name. Rename or remove it there, or replace it with %s, which keeps it in a snapshot"
+              .formatted(
+                  name,
+                  to.address,
+                  ShellWords.command("ashlar replication sync %s --force", source.name())));
     }
   }
 
@@ -184,8 +188,11 @@ final class SiteRound {
       if (!Calls.attempt(() -> from.fs.resolve(directory), ErrorCode.NOT_FOUND)) {
         throw new AshlarException(
             ErrorCode.NOT_FOUND,
-            "%s has been moved or removed at %s. Move it back, or repeat 'ashlar replication add %s' without it"
-                .formatted(directory, from.address, source.name()));
+            "%s has been moved or removed at %s. Move it back, or repeat %s without it"
+                .formatted(
+                    directory,
+                    from.address,
+                    ShellWords.command("ashlar replication add %s", source.name())));
       }
     }
     names.addAll(source.scope().directories());
@@ -414,8 +421,9 @@ final class SiteRound {
     } catch (Promotion.JobStopped e) {
       throw new AshlarException(
           ErrorCode.CONFLICT,
-          "%s: its copy has been promoted. Rename or remove that, or replace it with 'ashlar replication sync %s --force'"
-              .formatted(name, source.name()),
+          "%s: its copy has been promoted. Rename or remove that, or replace it with %s"
+              .formatted(
+                  name, ShellWords.command("ashlar replication sync %s --force", source.name())),
           e);
     } catch (AshlarException e) {
       throw new AshlarException(e.code(), name + ": " + e.getMessage(), e.reason(), e.argument());

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
@@ -112,7 +113,7 @@ public final class SiteStatus {
       return "the " + (job.isInUse() ? "promotion" : "handover") + " is unfinished";
     }
     if (job.role() == Role.DEMOTED) {
-      return "waits for 'ashlar replication back " + job.name() + "'";
+      return "waits for " + ShellWords.command("ashlar replication back %s", job.name());
     }
     long ahead = job.ahead(sides);
     int unsent = unsent(job).size();
@@ -131,7 +132,7 @@ public final class SiteStatus {
     } else if (job != null && member == null) {
       progress = side.role() == Role.DEMOTED ? "was never sent" : "is not in a complete round yet";
     } else if (side.role() == Role.DEMOTED) {
-      progress = "'" + side.listingCommand() + "' lists its later writes";
+      progress = side.listingCommand() + " lists its later writes";
     }
 
     return new Line(

@@ -147,9 +147,9 @@ public final class ReplicationJobs {
                 + " is read-only, because its copy "
                 + SafeText.of(side.peer())
                 + " has taken over",
-            "Use the copy, or fail back with 'ashlar replication back'. '"
+            "Use the copy, or fail back with 'ashlar replication back'. "
                 + side.listingCommand()
-                + "' lists the writes that the copy lacks, which a failback keeps in a snapshot")
+                + " lists the writes that the copy lacks, which a failback keeps in a snapshot")
         .about(side.path() + " " + side.job());
   }
 }

@@ -72,8 +72,8 @@ public record ReplicaState(
   /** The command that lists what has changed since the last complete round. */
   public String listingCommand() {
     return volume.isEmpty()
-        ? ShellWords.line("ashlar snapshot diff %s", directory + "@" + round)
-        : ShellWords.line("ashlar volume diff %s %s", volume + "@" + round, volume);
+        ? ShellWords.command("ashlar snapshot diff %s", directory + "@" + round)
+        : ShellWords.command("ashlar volume diff %s %s", volume + "@" + round, volume);
   }
 
   /** The command that makes this side alone writable. */

@@ -3,6 +3,7 @@ package dev.ashlar.volume.cli;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.nbd.Exports;
@@ -71,9 +72,9 @@ record QemuImg(ImageFormat format, Path image, String source) {
                 + format
                 + " image that needs "
                 + dependency.get()
-                + ", and an import reads no other files. If you trust the image, merge its files with 'qemu-img convert -f "
-                + format
-                + " -O qcow2 IMAGE MERGED' and import the result");
+                + ", and an import reads no other files. If you trust the image, merge its files with "
+                + ShellWords.command("qemu-img convert -f %s -O qcow2 IMAGE MERGED", format)
+                + " and import the result");
       }
       try (ExternalProgram check = run("check", "-q", INPUT)) {
         if (check.awaitExit() == CHECK_FOUND_CORRUPTION || dataEnd() > file.size()) {

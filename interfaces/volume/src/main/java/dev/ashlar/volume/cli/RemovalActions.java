@@ -98,9 +98,9 @@ final class RemovalActions {
     call.terminal()
         .err()
         .println(
-            "The volume is kept for three days, unless the cluster gets 95 % full; 'ashlar volume undelete "
-                + selection
-                + "' brings it back, and --discard frees its space.");
+            "The volume is kept for three days, unless the cluster gets 95 % full; "
+                + ShellWords.command("ashlar volume undelete %s", selection)
+                + " brings it back, and --discard frees its space.");
   }
 
   private static void undelete(VolumeCall call) throws UsageException, IOException {
@@ -110,8 +110,12 @@ final class RemovalActions {
     if (call.volumes().names(target.volume()).contains(target)) {
       throw new AshlarException(
           ErrorCode.EXISTS,
-          "Another volume is named %s; give a new name, as in 'ashlar volume undelete %s NEW --id %s'"
-              .formatted(target, ShellWords.quote(kept.name()), kept.id()));
+          "Another volume is named %s; give a new name, as in %s"
+              .formatted(
+                  target,
+                  ShellWords.command(
+                      "ashlar volume undelete %s NEW --id %s",
+                      ShellWords.quote(kept.name()), kept.id())));
     }
     call.volumes().kept().undelete(kept, target);
   }

@@ -3,6 +3,7 @@ package dev.ashlar.volume.cli;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Confirmation;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.engine.Damage;
 import dev.ashlar.volume.engine.Salvage;
@@ -26,9 +27,9 @@ final class SalvageAction {
     VolumeName name = call.name(0);
     if (name.isSnapshot()) {
       throw new UsageException(
-          "Snapshots never change; run 'ashlar volume clone "
-              + name
-              + " NEW' and salvage the clone");
+          "Snapshots never change; run "
+              + ShellWords.command("ashlar volume clone %s NEW", name)
+              + " and salvage the clone");
     }
     long identity = call.volumes().identity(name);
     Confirmation.require(
