@@ -34,7 +34,8 @@ public record Allocator(
     BackupService backups,
     SafetySnapshotExpiry safetySnapshots,
     JournalService journals,
-    DeletionWait deletions) {
+    DeletionWait deletions,
+    KeptVolumeWait keptVolumes) {
 
   /** Whether a command must pass {@link #fill} before it is proposed. */
   public static boolean needsPlacement(Command command) {
@@ -63,6 +64,7 @@ public record Allocator(
    * @param acceptsNarrow whether the client can follow an offer of a narrower code
    */
   public Command fill(Command command, boolean acceptsNarrow) throws AshlarException {
+    keptVolumes.sample();
     if (command instanceof Command.Allocate a) {
       groups.probeServersOf(a.avoidGroups());
     } else if (command instanceof ExtentCommand.AllocateChunks a) {
@@ -149,6 +151,9 @@ public record Allocator(
         && safetySnapshots.canFreeSpace(policy != null && policy.ssd())) {
       return new AshlarException(
           ErrorCode.RETRY, "The space that safety snapshots keep is being freed", e);
+    }
+    if (full && !useReserve && pressure.isShort() && keptVolumes.shouldRetry()) {
+      return new AshlarException(ErrorCode.RETRY, "The space of removed volumes is being freed", e);
     }
     if (full) {
       String holders = metadata.read(SpaceHolders::describe);

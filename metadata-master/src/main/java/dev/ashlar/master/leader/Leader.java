@@ -273,7 +273,15 @@ public final class Leader {
     SafetySnapshotExpiry safetySnapshots =
         new SafetySnapshotExpiry(metadata, clusterClock::trustedMs, events::note);
     allocator =
-        new Allocator(metadata, liveness, groups, backups, safetySnapshots, journals, deletions);
+        new Allocator(
+            metadata,
+            liveness,
+            groups,
+            backups,
+            safetySnapshots,
+            journals,
+            deletions,
+            new KeptVolumeWait(metadata));
     journalGate = new JournalGate(journals, world);
     health.register(_ -> journals.healthReasons());
     MisplacedBlocks misplaced = new MisplacedBlocks();

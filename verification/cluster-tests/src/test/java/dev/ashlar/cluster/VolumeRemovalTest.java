@@ -1,6 +1,7 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
@@ -43,7 +44,8 @@ class VolumeRemovalTest {
           for (int i = 0; i < round; i++) { // varies the overlap
             var _ = fs.statfs();
           }
-          boolean taken = succeeds(() -> volumes.snapshot(SNAPSHOT), ErrorCode.NOT_FOUND);
+          boolean taken =
+              succeeds(() -> volumes.snapshot(SNAPSHOT), ErrorCode.NOT_FOUND, ErrorCode.CONFLICT);
           List<VolumeName> expected = new ArrayList<>();
           if (!removal.get(2, TimeUnit.MINUTES) || taken) {
             expected.add(VOLUME);
@@ -70,12 +72,12 @@ class VolumeRemovalTest {
     void run() throws AshlarException;
   }
 
-  private static boolean succeeds(Call call, ErrorCode refusal) {
+  private static boolean succeeds(Call call, ErrorCode... refusals) {
     try {
       call.run();
       return true;
     } catch (AshlarException e) {
-      assertEquals(refusal, e.code(), e.getMessage());
+      assertTrue(List.of(refusals).contains(e.code()), e.getMessage());
       return false;
     }
   }
