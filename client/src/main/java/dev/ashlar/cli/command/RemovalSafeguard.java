@@ -8,6 +8,7 @@ import dev.ashlar.cli.internal.Confirmation;
 import dev.ashlar.cli.internal.SafetySnapshot;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
+import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
@@ -22,7 +23,7 @@ import java.util.List;
 import java.util.Map;
 
 /** Takes a safety snapshot of each directory from which {@code rm} is about to remove entries. */
-record RemovalSafeguard(Invocation in, AshlarFileSystem fs, Progress progress) {
+record RemovalSafeguard(Invocation in, AshlarFileSystem fs, VolumeGuard guard, Progress progress) {
   private static final int WRITE_AND_SEARCH = 3;
   private static final int MAX_PRINTED_COMMANDS = 20;
 
@@ -36,10 +37,16 @@ record RemovalSafeguard(Invocation in, AshlarFileSystem fs, Progress progress) {
    * @throws FailedException if something cannot be kept, and the user has not accepted that
    */
   void protect(Map<String, Resolved> operands) throws IOException {
+    boolean takesSnapshots = in.has("r") || in.has("snapshot");
+    List<String> volumeOperands = volumes(operands);
     Map<Long, Parent> parents = new LinkedHashMap<>();
     operands.forEach((operand, found) -> {
       String path = Paths.normalize(operand);
-      if (!Paths.name(path).equals("..")
+      if (volumeOperands.contains(operand)) {
+        return;
+      }
+      if (takesSnapshots
+          && !Paths.name(path).equals("..")
           && !SnapshotIds.isFrozen(found.attr().inode())
           && (in.has("r") || !found.attr().isDirectory())) {
         parents
@@ -50,7 +57,11 @@ record RemovalSafeguard(Invocation in, AshlarFileSystem fs, Progress progress) {
       }
     });
     Map<SafetySnapshot, Parent> taken = new LinkedHashMap<>();
-    String obstacle = null;
+    String obstacle =
+        volumeOperands.isEmpty()
+            ? null
+            : volumeOperands.getFirst()
+                + " holds a volume, which only 'ashlar volume rm' can keep for a while";
     for (Parent parent : parents.values()) {
       try {
         taken.put(take(parent), parent);
@@ -77,6 +88,19 @@ record RemovalSafeguard(Invocation in, AshlarFileSystem fs, Progress progress) {
           "Nothing was removed, because " + obstacle + ". With --yes, rm removes for good");
     }
     announce(taken);
+  }
+
+  /** The operands that are files of volumes, or their directory if it has any. */
+  private List<String> volumes(Map<String, Resolved> operands) throws AshlarException {
+    List<String> found = new ArrayList<>();
+    for (Map.Entry<String, Resolved> operand : operands.entrySet()) {
+      Attr attr = operand.getValue().attr();
+      if (guard.isVolumeDirectory(operand.getValue().parent())
+          || (guard.isVolumeDirectory(attr.inode()) && attr.size() > 0)) {
+        found.add(operand.getKey());
+      }
+    }
+    return found;
   }
 
   private boolean mayWrite(Parent parent) throws AshlarException {

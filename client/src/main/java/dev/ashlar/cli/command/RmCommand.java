@@ -10,6 +10,7 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.transfer.Tasks;
 import dev.ashlar.client.Paths;
+import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
@@ -81,8 +82,9 @@ public final class RmCommand extends FileCommand {
       Tasks tasks = new Tasks(PARALLEL, sentence -> progress.say("ashlar rm: " + sentence));
       Removal removal = new Removal(connection.files(), tasks, progress);
       Map<String, MasterReply.Resolved> found = removal.requireAllRemovable(paths, in.has("r"));
-      if (in.has("snapshot") || (in.has("r") && !in.has("no-snapshot"))) {
-        new RemovalSafeguard(in, connection.fs(), progress).protect(found);
+      if (!in.has("no-snapshot")) {
+        new RemovalSafeguard(in, connection.fs(), new VolumeGuard(connection.fs()), progress)
+            .protect(found);
       }
       for (String path : paths) {
         tasks.guard(path, () -> removal.operand(path, found.get(path), in.has("r"), in.has("f")));

@@ -150,6 +150,7 @@ class SyncSlipTest extends SyncFixture {
     String output = run("rm -r REMOTE"); // the restore has left no ordinary snapshot
     run("fsck");
     undo(output);
+    assertTrue(attempt("rm /.volumes/slip").err().contains("ashlar volume rm"));
     run("volume info slip");
   }
 

@@ -117,7 +117,7 @@ class VolumeNamesTest {
     }
     assertFalse(Files.exists(copy.resolve(".volumes")));
     run("sync :/ " + copy + " --exclude /.volumes").mustSucceed();
-    run("rm /.volumes/a-idle").mustSucceed();
+    run("rm --yes /.volumes/a-idle").mustSucceed();
   }
 
   @Test
