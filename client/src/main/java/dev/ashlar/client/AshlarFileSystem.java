@@ -611,11 +611,20 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   public Attr cloneFile(long sourceInode, long parent, String name, StageOptions options)
       throws AshlarException {
+    return cloneFile(sourceInode, parent, name, options, CommitOptions.DEFAULT);
+  }
+
+  /** Like {@link #cloneFile(long, long, String, StageOptions)}, with attributes and a condition. */
+  public Attr cloneFile(
+      long sourceInode, long parent, String name, StageOptions options, CommitOptions details)
+      throws AshlarException {
+    PutOptions at = options.at(parent, List.of(), name);
     return FileCloner.cloneFile(
         services,
         sourceInode,
-        options.at(parent, List.of(), name),
-        () -> options.commitTimeNs(services.world()));
+        new PutOptions(details.applyTo(at.name()), at.mode(), at.policy(), at.expectedSize()),
+        () -> options.commitTimeNs(services.world()),
+        staged -> NewFileWriter.offerTo(this, staged, details.owner()));
   }
 
   /**

@@ -176,13 +176,21 @@ final class NewFileWriter implements FileWriter {
       @Nullable Owner owner)
       throws AshlarException {
     Attr staged = stream.staged();
-    if (owner != null && !owner.equals(new Owner(staged.uid(), staged.gid()))) {
-      var _ =
-          Calls.attempt(
-              () -> fs.setattr(staged.inode(), AttrChange.NONE.uid(owner.uid()).gid(owner.gid())),
-              ErrorCode.PERMISSION);
+    if (!new Owner(staged.uid(), staged.gid()).equals(owner)) {
+      offerTo(fs, staged.inode(), owner);
     }
     return stream.commit(name, timeNs);
+  }
+
+  /** Gives a file without a name its owner, if there is one and the credentials allow it. */
+  static void offerTo(AshlarFileSystem fs, long staged, @Nullable Owner owner)
+      throws AshlarException {
+    if (owner != null) {
+      var _ =
+          Calls.attempt(
+              () -> fs.setattr(staged, AttrChange.NONE.uid(owner.uid()).gid(owner.gid())),
+              ErrorCode.PERMISSION);
+    }
   }
 
   private Attr commitBuffered(CommitFiles.Name name, long timeNs, @Nullable Owner owner)

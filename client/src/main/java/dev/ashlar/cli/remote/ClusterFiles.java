@@ -22,6 +22,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.protocol.internal.OutgrownPolicies;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -78,10 +79,15 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   }
 
   @Override
-  public void copyXattrs(long source, long copy, int mode) throws AshlarException {
+  public void copyXattrs(long source, Attr target) throws AshlarException {
+    long copy = target.inode();
+    int mode = target.mode();
     List<String> names = new ArrayList<>(new BucketView(fs).xattrs(source));
     names.removeIf(
         name -> name.startsWith("ashlar.") || name.equals(Attrs.CAPABILITY)); // it has a new owner
+    if (!target.isDirectory()) {
+      names.remove(Acl.ACCESS); // a file gets its ACL together with its name
+    }
     boolean isReadOnly = !names.isEmpty() && (mode & 0200) == 0;
     if (isReadOnly) {
       fs.setattr(copy, AttrChange.NONE.mode(mode | 0200));
@@ -124,6 +130,20 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
     if (wanted == null) {
       return writer.commit(options);
     }
+    return withGroup(writer.commit(withAttributes(options, wanted)), wanted);
+  }
+
+  @Override
+  public Attr cloneFile(
+      long source, long parent, String name, StageOptions options, FileAttributes wanted)
+      throws AshlarException {
+    CommitOptions details = withAttributes(CommitOptions.DEFAULT, wanted);
+    return withGroup(fs.cloneFile(source, parent, name, options, details), wanted);
+  }
+
+  private CommitOptions withAttributes(CommitOptions base, FileAttributes wanted)
+      throws AshlarException {
+    CommitOptions options = base;
     if (fs.featureLevel() >= FeatureLevel.FILE_COMMITS) {
       Map<String, byte[]> xattrs = new TreeMap<>(wanted.xattrs());
       xattrs.putIfAbsent(
@@ -132,17 +152,18 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
         options = options.withXattr(xattr.getKey(), xattr.getValue());
       }
     }
-    Attr file =
-        writer.commit(
-            wanted.uid() == FileAttributes.ANY
-                ? options
-                : options.withOwner(new Owner(wanted.uid(), wanted.gid())));
-    // The directory may have imposed its group, and a user may choose only the group.
+    return wanted.uid() == FileAttributes.ANY
+        ? options
+        : options.withOwner(new Owner(wanted.uid(), wanted.gid()));
+  }
+
+  /** The directory may have imposed its group, and a user may choose only the group. */
+  private Attr withGroup(Attr file, FileAttributes wanted) throws AshlarException {
     return file.gid() == wanted.gid() || wanted.gid() == FileAttributes.ANY
         ? file
-        : Calls.orElse(
+        : Calls.recover(
             () -> fs.setattr(file.inode(), AttrChange.NONE.gid(wanted.gid())),
-            file,
+            () -> fs.setattr(file.inode(), AttrChange.NONE.mode(Modes.withoutGroup(file.mode()))),
             ErrorCode.PERMISSION);
   }
 

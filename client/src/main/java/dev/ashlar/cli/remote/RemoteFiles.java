@@ -40,7 +40,7 @@ public interface RemoteFiles extends RemoteNames {
   }
 
   /** Gives a copy the extended attributes that its maker may set, but no settings of a bucket. */
-  default void copyXattrs(long source, long copy, int mode) throws AshlarException {}
+  default void copyXattrs(long source, Attr copy) throws AshlarException {}
 
   /** See {@link dev.ashlar.client.VolumeGuard#directory}. */
   default long volumeDirectory() throws AshlarException {
@@ -63,6 +63,13 @@ public interface RemoteFiles extends RemoteNames {
       FileWriter writer, @Nullable FileAttributes attributes, boolean hasChosenPolicy)
       throws AshlarException {
     return writer.commit();
+  }
+
+  /** Clones a file, which appears with these attributes. */
+  default Attr cloneFile(
+      long source, long parent, String name, StageOptions options, FileAttributes attributes)
+      throws AshlarException {
+    return cloneFile(source, parent, name, options);
   }
 
   /** Fails if a file has an object lock. */

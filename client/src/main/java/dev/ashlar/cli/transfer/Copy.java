@@ -2,20 +2,24 @@ package dev.ashlar.cli.transfer;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
+import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -200,15 +204,38 @@ public final class Copy {
   }
 
   private void cloneFile(Attr source, Place place) throws IOException {
+    // The copy has a new owner, so it loses the set-ID bits.
+    int mode = recursive ? source.mode() & 01777 : Modes.masked(source.mode() & 01777);
+    FileAttributes access = access(source, mode, place);
     StageOptions options =
         StageOptions.DEFAULT
-            .withMode(
-                source.mode() & 01777) // the copy has a new owner, so it loses the set-id bits
+            .withMode(access == null ? mode : access.mode())
             .withReplace(replace)
             .withModified(recursive ? source.modifiedNs() : StageOptions.NOW);
-    Attr copy = files.cloneFile(source.inode(), place.parent(), place.name(), options);
+    Attr copy =
+        access == null
+            ? files.cloneFile(source.inode(), place.parent(), place.name(), options)
+            : files.cloneFile(source.inode(), place.parent(), place.name(), options, access);
     tree.ensureModified(copy, options);
-    files.copyXattrs(source.inode(), copy.inode(), copy.mode());
+    files.copyXattrs(source.inode(), copy);
+  }
+
+  /** The access to the file that the copy replaces, or else the source's ACL; null without both. */
+  private @Nullable FileAttributes access(Attr source, int mode, Place place) throws IOException {
+    FileAttributes old = tree.kept(place);
+    if (old != null) {
+      byte[] acl = old.xattrs().get(Acl.ACCESS);
+      return new FileAttributes(
+          old.mode(), old.uid(), old.gid(), acl == null ? Map.of() : Map.of(Acl.ACCESS, acl));
+    }
+    Acl acl = Acl.parse(RemoteTree.xattrs(files, source).get(Acl.ACCESS));
+    return acl == null
+        ? null
+        : new FileAttributes(
+            mode,
+            FileAttributes.ANY,
+            FileAttributes.ANY,
+            Map.of(Acl.ACCESS, acl.withMode(mode).toBytes()));
   }
 
   /** Copies everything below one source directory. */
@@ -263,7 +290,7 @@ public final class Copy {
       Attr attr = directory.attr();
       if (copyRootAttributes || attr.inode() != root.attr().inode()) {
         if (target.created()) {
-          files.copyXattrs(attr.inode(), target.inode(), 0700);
+          files.copyXattrs(attr.inode(), target.attr());
         }
         tree.closeDirectory(target, directory.path(), attr.mode(), attr.modifiedNs());
       }

@@ -19,6 +19,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.io.IOException;
@@ -31,7 +32,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.Semaphore;
@@ -87,7 +87,7 @@ public final class Put {
   /** Copies one stream to a name. */
   public void stream(ReadableByteChannel source, Place place) throws IOException {
     tree.claim(place);
-    writeStream(source, place, stage, kept(place));
+    writeStream(source, place, stage.withMode(Modes.masked(stage.mode())), tree.kept(place));
   }
 
   /**
@@ -195,7 +195,7 @@ public final class Put {
       tree.claim(place);
       tasks.start(
           source.toString(),
-          () -> file(source, SourceFile.Stat.of(source), place, false, kept(place)));
+          () -> file(source, SourceFile.Stat.of(source), place, false, tree.kept(place)));
     }
   }
 
@@ -204,8 +204,7 @@ public final class Put {
     Attr directory = to.directory();
     Level level =
         isContentsOnly(source) && directory != null
-            ? new Level(
-                new RemoteTree.Directory(directory.inode(), false), to.directoryPath(), () -> {})
+            ? new Level(RemoteTree.Directory.existing(directory), to.directoryPath(), () -> {})
             : directory(top, to.place() != null ? to.place() : to.forSource(files, name(source)));
     Predicate<Node> isLoop = mounts.loopsOfUpload(top.path(), level.targetPath, progress);
     TreeWalk.Visitor<Level> visitor =
@@ -251,7 +250,7 @@ public final class Put {
       progress.expect(1, entry.attr().size());
       tasks.start(
           source.toString(),
-          () -> file(source, SourceFile.Stat.of(source), place, true, kept(place)));
+          () -> file(source, SourceFile.Stat.of(source), place, true, tree.kept(place)));
     } else {
       throw new FailedException(
           source + " was skipped: it is not a regular file, directory or symbolic link");
@@ -260,31 +259,16 @@ public final class Put {
 
   private Level directory(Node source, Place place) throws IOException {
     long modifiedNs = LocalAttributes.modifiedNs(source, progress);
-    RemoteTree.Directory target = tree.openDirectory(place);
+    int mode = LocalAttributes.modeOfCopy(LocalPaths.of(source.path()), source.attr().mode());
+    RemoteTree.Directory target = tree.openDirectory(place, mode);
     return new Level(
-        target,
-        place.path(),
-        () -> tree.closeDirectory(target, place.path(), source.attr().mode(), modifiedNs));
-  }
-
-  /** As with cp, a file that is replaced keeps its attributes. Returns null if there is none. */
-  private @Nullable FileAttributes kept(Place place) throws IOException {
-    Attr old = place.existing();
-    return old == null || NodeType.of(old) != NodeType.FILE
-        ? null
-        : FileAttributes.keptFrom(
-            old,
-            Calls.orElse(
-                () -> files.xattrs(old.inode()),
-                Map.of(),
-                ErrorCode.NOT_FOUND,
-                ErrorCode.PERMISSION));
+        target, place.path(), () -> tree.closeDirectory(target, place.path(), mode, modifiedNs));
   }
 
   /**
    * Copies one file. Thread-safe.
    *
-   * @param keep whether it keeps its time
+   * @param keep whether it keeps its time, and its mode in spite of the umask
    * @param given null for the mode of the source
    */
   void file(
@@ -332,7 +316,7 @@ public final class Put {
       }
     } else {
       try (FileChannel in = FileChannel.open(source, StandardOpenOption.READ)) {
-        writeStream(in, place, stage.withMode(stat.mode()), given);
+        writeStream(in, place, stage.withMode(Modes.masked(stat.mode() & 0666)), given);
       }
     }
     progress.file();
@@ -350,7 +334,9 @@ public final class Put {
       boolean fences)
       throws IOException {
     StageOptions options =
-        stage.withMode(given == null ? stat.mode() : given.mode()).withExpectedSize(stat.size());
+        stage
+            .withMode(given == null ? modeOfNew(source, stat, keep) : given.mode())
+            .withExpectedSize(stat.size());
     if (keep) {
       options = options.withModified(LocalAttributes.modifiedNs(source, stat.modified(), progress));
     }
@@ -368,6 +354,12 @@ public final class Put {
             source + " grew while it was being read; stored its first " + stored.size() + " bytes");
       }
     }
+  }
+
+  /** The copy has a new owner, so it loses the set-ID bits. */
+  private static int modeOfNew(Path source, SourceFile.Stat stat, boolean keep) throws IOException {
+    int mode = LocalAttributes.modeOfCopy(source, stat.mode() & 01777);
+    return keep ? mode : Modes.masked(mode);
   }
 
   /** Changes with the file and its options. A device may get another number at the next boot. */

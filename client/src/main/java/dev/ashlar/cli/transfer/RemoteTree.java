@@ -32,15 +32,19 @@ final class RemoteTree {
    * A destination directory.
    *
    * @param created whether this copy created it, so that its names need no lookup
-   * @param limit the rights that it may give to the group and to other users
    */
-  record Directory(long inode, boolean created, int limit) {
-    Directory(long inode, boolean created) {
-      this(inode, created, 0777);
+  record Directory(Attr attr, boolean created) {
+    static Directory existing(Attr directory) {
+      return new Directory(directory, false);
     }
 
-    static Directory existing(Attr directory) {
-      return new Directory(directory.inode(), false, directory.mode());
+    long inode() {
+      return attr.inode();
+    }
+
+    /** One that existed gains no right for the group or others, and stays sticky. */
+    private int finalMode(int source) {
+      return created ? source : Modes.within(source, attr.mode()) | (attr.mode() & STICKY);
     }
   }
 
@@ -59,8 +63,8 @@ final class RemoteTree {
 
   /** Looks up a name in a destination directory; {@code path} names the result in messages. */
   Place child(Directory parent, String name, String path) throws IOException {
-    Attr existing = parent.created ? null : Destination.existing(files, parent.inode, name);
-    return new Place(parent.inode, name, path, existing);
+    Attr existing = parent.created ? null : Destination.existing(files, parent.inode(), name);
+    return new Place(parent.inode(), name, path, existing);
   }
 
   /**
@@ -72,8 +76,7 @@ final class RemoteTree {
     targets.checkDirectory(place);
     Attr existing = place.existing();
     if (existing == null) {
-      return new Directory(
-          files.mkdir(place.parent(), place.name(), (mode & 01777) | 0700).inode(), true, 0777);
+      return new Directory(files.mkdir(place.parent(), place.name(), (mode & 01777) | 0700), true);
     }
     if (!existing.isDirectory()) {
       throw new FailedException(
@@ -97,10 +100,6 @@ final class RemoteTree {
         : FileAttributes.keptFrom(old, xattrs(files, old));
   }
 
-  Directory openDirectory(Place place) throws IOException {
-    return openDirectory(place, 0700);
-  }
-
   /** None for a file that has vanished, or whose attributes these credentials cannot list. */
   static Map<String, byte[]> xattrs(RemoteFiles files, Attr file) throws IOException {
     return Calls.orElse(
@@ -116,12 +115,8 @@ final class RemoteTree {
   void closeDirectory(Directory directory, String path, int mode, long modifiedNs)
       throws IOException {
     pending.put(
-        directory.inode,
-        new Pending(
-            path,
-            AttrChange.NONE
-                .mode(Modes.within(mode, directory.limit) | (directory.limit & STICKY))
-                .modifiedNs(modifiedNs)));
+        directory.inode(),
+        new Pending(path, AttrChange.NONE.mode(directory.finalMode(mode)).modifiedNs(modifiedNs)));
     if (pending.size() >= MAX_PENDING_DIRECTORIES) {
       flush();
     }

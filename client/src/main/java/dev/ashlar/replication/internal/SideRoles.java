@@ -78,7 +78,10 @@ public record SideRoles(AshlarFileSystem fs, long directory, String volume) {
     for (ReplicaState state : states()) {
       if (state.role().isReadOnly()) {
         throw new AshlarException(
-            ErrorCode.PERMISSION, state.whyReadOnly(), ErrorReason.READ_ONLY_COPY, "");
+            ErrorCode.PERMISSION,
+            state.whyReadOnly(FeatureLevel.LATEST),
+            ErrorReason.READ_ONLY_COPY,
+            "");
       }
     }
   }

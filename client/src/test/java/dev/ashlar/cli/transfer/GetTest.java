@@ -157,17 +157,16 @@ class GetTest {
     Files.setPosixFilePermissions(dir.resolve("new"), PosixFilePermissions.fromString("rwx------"));
   }
 
-  /** An interrupted get leaves its directories with mode 0700. */
   @Test
-  void existingDirectoriesGetTheirModeAndTime() throws IOException {
+  void existingDirectoriesGetTheirTimeAndOnlyTheRightsThatBothGive() throws IOException {
     Attr sub = remote.mkdir(remote.mkdir(Attr.ROOT, "d", 0755).inode(), "sub", 0755);
     remote.setattr(sub.inode(), AttrChange.NONE.mode(0751).modifiedNs(1_100_000_000_000_000_000L));
     Path directory = Files.createDirectories(dir.resolve("d/sub"));
-    Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
+    Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxrwx---"));
     get(true, dir, "/d");
     assertEquals(0, tasks.failures(), errors::toString);
     assertEquals(
-        "rwxr-x--x", PosixFilePermissions.toString(Files.getPosixFilePermissions(directory)));
+        "rwxr-x---", PosixFilePermissions.toString(Files.getPosixFilePermissions(directory)));
     assertEquals(1_100_000_000_000L, Files.getLastModifiedTime(directory).toMillis());
   }
 

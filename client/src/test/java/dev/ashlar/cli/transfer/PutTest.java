@@ -293,17 +293,16 @@ class PutTest {
     assertTrue(errors.getFirst().contains("not a directory"), errors::toString);
   }
 
-  /** An interrupted put leaves its directories with mode 0700. */
   @Test
-  void existingDirectoriesGetTheirModeAndTime() throws IOException {
+  void existingDirectoriesGetTheirTimeAndOnlyTheRightsThatBothGive() throws IOException {
     Path tree = Files.createDirectories(dir.resolve("t/sub"));
     Files.setPosixFilePermissions(tree, PosixFilePermissions.fromString("rwxr-xr-x"));
     Files.setLastModifiedTime(tree, FileTime.fromMillis(1_100_000_000_000L));
-    remote.mkdir(remote.mkdir(Attr.ROOT, "t", 0700).inode(), "sub", 0700);
+    remote.mkdir(remote.mkdir(Attr.ROOT, "t", 0700).inode(), "sub", 0770);
     put(true, "/", dir.resolve("t"));
     assertEquals(0, tasks.failures(), errors::toString);
     Attr sub = remote.resolve("/t/sub", true).attr();
-    assertEquals(0755, sub.mode());
+    assertEquals(0750, sub.mode());
     assertEquals(1_100_000_000_000_000_000L, sub.modifiedNs());
   }
 

@@ -225,6 +225,11 @@ public final class FeatureLevel {
   /** A file follows a new default policy unless someone has chosen its own. */
   public static final int CHOSEN_POLICIES = 8;
 
+  /**
+   * The commands in refusals quote their paths. Refusals are state, because sessions store them.
+   */
+  public static final int QUOTED_REFUSALS = 8;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 8;
 

@@ -2,6 +2,7 @@ package dev.ashlar.maintenance.site;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ReplicaState;
@@ -66,7 +67,7 @@ public final class SitePromotion {
       } else if (job.covers(state)) {
         notices.accept(
             "%s arrived after the last complete round, and stays read-only. To use it, run %s"
-                .formatted(state.name(), state.promoteCommand()));
+                .formatted(state.name(), state.promoteCommand(FeatureLevel.LATEST)));
       }
     }
     if (job.received()) {

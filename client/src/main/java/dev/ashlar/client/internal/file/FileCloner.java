@@ -25,11 +25,21 @@ public final class FileCloner {
   /** A range of a version of a file. */
   public record Source(Attr file, long offset, long length) {}
 
+  /** Changes the attributes of the new file while it has no name. */
+  @FunctionalInterface
+  public interface Preparation {
+    void prepare(long inode) throws AshlarException;
+  }
+
   private FileCloner() {}
 
   /** Clones the current version of a file. An empty policy means the source's. */
   public static Attr cloneFile(
-      ClientServices services, long sourceInode, PutOptions options, LongSupplier modifiedNs)
+      ClientServices services,
+      long sourceInode,
+      PutOptions options,
+      LongSupplier modifiedNs,
+      Preparation preparation)
       throws AshlarException {
     services.level().requireExtents("Cloning a file");
     try (StripedReader source = StripedReader.open(services, sourceInode)) {
@@ -38,7 +48,8 @@ public final class FileCloner {
           services,
           List.of(new Source(source.attr(), 0, source.size())),
           new PutOptions(options.name(), options.mode(), policy, source.size()),
-          modifiedNs);
+          modifiedNs,
+          preparation);
     }
   }
 
@@ -46,8 +57,19 @@ public final class FileCloner {
   public static Attr compose(
       ClientServices services, List<Source> sources, PutOptions options, LongSupplier modifiedNs)
       throws AshlarException {
+    return compose(services, sources, options, modifiedNs, _ -> {});
+  }
+
+  private static Attr compose(
+      ClientServices services,
+      List<Source> sources,
+      PutOptions options,
+      LongSupplier modifiedNs,
+      Preparation preparation)
+      throws AshlarException {
     services.level().requireExtents("Cloning a file");
     try (Lease target = options.stage(services, false).lease()) {
+      preparation.prepare(target.inode());
       long size = 0;
       Deque<CompletableFuture<Boolean>> running = new ArrayDeque<>();
       for (Source source : sources) {

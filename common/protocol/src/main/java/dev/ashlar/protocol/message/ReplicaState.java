@@ -77,18 +77,18 @@ public record ReplicaState(
   }
 
   /** The command that makes this side alone writable. */
-  public String promoteCommand() {
+  public String promoteCommand(int featureLevel) {
     return volume.isEmpty()
-        ? ShellWords.command("ashlar promote %s", directory)
-        : ShellWords.command("ashlar promote --volume %s", volume);
+        ? ShellWords.commandAt(featureLevel, "ashlar promote %s", directory)
+        : ShellWords.commandAt(featureLevel, "ashlar promote --volume %s", volume);
   }
 
   /** The reason and the remedy for a change that is refused. */
-  public String whyReadOnly() {
+  public String whyReadOnly(int featureLevel) {
     String promote =
         !siteJob.isEmpty()
-            ? ShellWords.command("ashlar replication promote %s", siteJob)
-            : promoteCommand();
+            ? ShellWords.commandAt(featureLevel, "ashlar replication promote %s", siteJob)
+            : promoteCommand(featureLevel);
     return title()
         + switch (role) {
           case COPY ->

@@ -70,9 +70,12 @@ public final class ProtectionGuard {
                   ? " is held by '" + hold.holder() + "': if that holder no longer needs it, run"
                   : " is mapped or being sent: unmap it on the hosts that 'ashlar volume info' lists for it, wait for the transfer, or run")
               + " "
-              + ShellWords.command(
+              + ShellWords.commandAt(
+                  t.level(),
                   "ashlar %s release %s %s",
-                  target.isOfVolume() ? "volume" : "snapshot", target.operand(t), hold.holder()));
+                  target.isOfVolume() ? "volume" : "snapshot",
+                  target.operand(t),
+                  hold.holder()));
     }
   }
 

@@ -196,6 +196,9 @@ public record ReplicaGuard(Changes c) {
 
   private Refusal refusal(Subject subject) {
     return new Refusal(
-        ErrorCode.PERMISSION, ErrorReason.READ_ONLY_COPY, "", describe(subject).whyReadOnly());
+        ErrorCode.PERMISSION,
+        ErrorReason.READ_ONLY_COPY,
+        "",
+        describe(subject).whyReadOnly(c.level()));
   }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.internal.text;
 
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import java.util.HexFormat;
 import java.util.List;
@@ -36,6 +37,13 @@ public final class ShellWords {
   public static String command(String format, Object... words) {
     String line = line(format, words);
     return line.contains("'") ? "( " + line + " )" : "'" + line + "'";
+  }
+
+  /** Like {@link #command}, for a refusal that the replicas of all releases must word alike. */
+  public static String commandAt(int featureLevel, String format, Object... words) {
+    return featureLevel >= FeatureLevel.QUOTED_REFUSALS
+        ? command(format, words)
+        : "'" + format.formatted(words) + "'";
   }
 
   /** Like {@link #command}, for a command on a line of its own. */
