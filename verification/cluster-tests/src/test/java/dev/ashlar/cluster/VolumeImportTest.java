@@ -61,10 +61,12 @@ class VolumeImportTest {
             "vhdx",
             "vdi",
             "vpc -o force_size",
+            "vpc -o force_size,subformat=fixed",
             "parallels");
     for (int i = 0; i < formats.size(); i++) {
       rig.sh("rm -f image; qemu-img convert -f raw -O " + formats.get(i) + " raw image");
-      rig.volume("import ./image disk" + i);
+      String format = formats.get(i).split(" ", -1)[0];
+      assertTrue(rig.volume("import ./image disk" + i).contains("from a " + format + " image"));
       assertHoldsTheDisk("disk" + i);
     }
   }
@@ -88,13 +90,49 @@ class VolumeImportTest {
     assertHoldsTheDisk("quoted");
     rig.tryVolume("import - bytes --format raw", Files.readAllBytes(dir.resolve("disk")))
         .mustSucceed();
-    rig.volume("export bytes ./copy");
+    rig.volume("export --ambiguous bytes ./copy");
     rig.sh("cmp disk copy");
   }
 
   private void assertRefused(String script, String message) {
     rig.sh("rm -f image*; " + script);
     rig.volumeFails("import ./image refused", 1, message);
+  }
+
+  @Test
+  void namesThatContradictTheContentAndForeignContainersAreRefused() {
+    rig.sh(
+        "qemu-img convert -f raw -O qcow2 raw a.raw; gzip -k a.raw; cp a.raw a.img; cp raw a.vmdk");
+    rig.volumeFails("import ./a.raw refused", 1, "says raw, but its content looks like qcow2");
+    rig.volumeFails("import ./a.raw.gz refused", 1, "says raw, but its content looks like qcow2");
+    rig.volumeFails("import ./a.vmdk refused", 1, "says vmdk");
+    rig.volume("import ./a.img open-name");
+    assertTrue(rig.volume("import ./a.vmdk stated --format raw").contains("from a raw image"));
+    assertRefused("printf 'VMA\\0\\0\\0\\0\\1' | gzip > image", "format vma");
+    assertRefused("printf '\\xbe\\xba\\xfe\\xca\\0\\0\\0\\0' > image", "format sesparse");
+  }
+
+  @Test
+  void exportAndImportNeverGiveAnotherDisk() {
+    List<String> guests =
+        List.of(
+            "gzip < raw > image",
+            "xz -1 < raw > image",
+            "bzip2 -1 < raw > image",
+            "qemu-img convert -f raw -O qcow2 raw image",
+            "qemu-img convert -f raw -O vmdk raw image",
+            "qemu-img convert -f raw -O vpc raw image");
+    for (int i = 0; i < guests.size(); i++) {
+      rig.sh("rm -f image; " + guests.get(i) + "; cp image exact; truncate -s 8M image");
+      rig.volume("import ./image guest" + i + " --format raw");
+      rig.volume("export guest" + i + " ./exported");
+      rig.volumeFails("import ./exported refused", 1, "goes on after the end");
+      rig.volume("import ./exact exact" + i + " --format raw");
+      rig.volumeFails("export exact" + i + " -", 1, "--ambiguous");
+    }
+    rig.sh("qemu-img convert -f raw -O vpc -o subformat=fixed raw exact");
+    rig.volume("import ./exact footer --format raw");
+    rig.volumeFails("export footer ./exported", 1, "--ambiguous");
   }
 
   @Test

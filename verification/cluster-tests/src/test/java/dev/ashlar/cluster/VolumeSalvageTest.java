@@ -50,7 +50,11 @@ class VolumeSalvageTest {
           });
       assertEquals(3, rig.volume("list").lines().filter(l -> !l.startsWith("busy")).count());
       assertTrue(rig.volume("info disk").contains("Damage:"));
-      Shell.Result export = rig.tryVolume("export disk ./earlier", new byte[0]).mustSucceed();
+      rig.sh("echo previous > earlier");
+      rig.volumeFails("export disk ./earlier", 1, "--earlier-state");
+      rig.sh("echo previous | cmp - earlier");
+      Shell.Result export =
+          rig.tryVolume("export --earlier-state disk ./earlier", new byte[0]).mustSucceed();
       assertTrue(export.err().contains("earlier consistent state"), export.err());
       rig.volumeFails("export --skip-errors striped ./readable", 1, "lost");
       VolumeRig.Job gateway = rig.gateway("a");

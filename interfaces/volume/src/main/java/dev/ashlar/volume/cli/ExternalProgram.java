@@ -1,6 +1,7 @@
 package dev.ashlar.volume.cli;
 
 import dev.ashlar.cli.FailedException;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import java.io.File;
 import java.io.IOException;
@@ -62,11 +63,16 @@ final class ExternalProgram implements AutoCloseable {
 
   /** The output as a stream that fails at its end unless the program has succeeded. */
   InputStream checkedOutput(String source) {
+    return checkedOutput(() -> requireSuccess(source));
+  }
+
+  /** The output as a stream that runs a check at its end. */
+  InputStream checkedOutput(Calls.Action<IOException> check) {
     InputStream exitCheck =
         new InputStream() {
           @Override
           public int read() throws IOException {
-            requireSuccess(source);
+            check.run();
             return -1;
           }
 
@@ -85,19 +91,32 @@ final class ExternalProgram implements AutoCloseable {
 
   /** Fails unless the program succeeds and has received all of its input. */
   void requireSuccess(String source) throws IOException {
+    requireSuccess(source, "");
+  }
+
+  /**
+   * @param advice follows the program's message
+   */
+  void requireSuccess(String source, String advice) throws IOException {
     int exit = awaitExit();
     if (exit != 0) {
-      String message = await(errors);
+      String message = messages();
       throw new FailedException(
           name
               + " failed on "
               + source
               + ", so no volume was created: "
-              + (message.isEmpty() ? "exit code " + exit : message));
+              + (message.isEmpty() ? "exit code " + exit : message)
+              + advice);
     }
     if (feeder != null) {
       var _ = await(feeder);
     }
+  }
+
+  /** Waits for the end of the standard error output, and returns its start. */
+  String messages() throws IOException {
+    return await(errors);
   }
 
   private static String message(InputStream stream) throws IOException {

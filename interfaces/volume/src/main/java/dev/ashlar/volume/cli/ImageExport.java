@@ -5,6 +5,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.transfer.StandardOutput;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.LocalFiles;
@@ -22,6 +23,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 
 /** {@code volume export}. */
 record ImageExport(Volumes volumes, Terminal terminal) {
@@ -32,18 +34,31 @@ record ImageExport(Volumes volumes, Terminal terminal) {
           List.of(
               VolumeAction.flag(
                   "skip-errors",
-                  "write everything readable, with zeros for lost blocks; exits 1 if any is lost")),
-          call ->
-              new ImageExport(call.volumes(), call.terminal())
-                  .exportImage(call.name(0), call.operand(1), call.has("skip-errors")));
+                  "write everything readable, with zeros for lost blocks; exits 1 if any is lost"),
+              VolumeAction.flag(
+                  "earlier-state",
+                  "if recent writes are lost, write the last consistent state before them"),
+              VolumeAction.flag(
+                  "ambiguous",
+                  "also write a disk that looks like another format; import it with --format raw")),
+          call -> new ImageExport(call.volumes(), call.terminal()).exportImage(call));
 
   /** Returns the exit code. */
-  int exportImage(VolumeName name, String file, boolean skipErrors) throws IOException {
+  private int exportImage(VolumeCall call) throws UsageException, IOException {
+    VolumeName name = call.name(0);
+    String file = call.operand(1);
+    boolean skipErrors = call.has("skip-errors");
     try (AttachedVolume volume = attach(name, skipErrors)) {
+      Damage damage = volume.damage().orElse(null);
+      if (damage != null && !skipErrors) {
+        requireWanted(name, damage, call.has("earlier-state"));
+      }
+      if (!call.has("ambiguous")) {
+        requireUnambiguous(name, skipErrors ? new LenientReader(volume) : volume);
+      }
       LenientReader lenient = new LenientReader(volume);
       int exit = write(skipErrors ? lenient : volume, file, skipErrors);
       LostRanges.print(lenient.lost(), terminal.err());
-      Damage damage = volume.damage().orElse(null);
       if (damage != null) {
         terminal.err().println("ashlar volume: " + name + " is damaged. " + damage.describe());
       }
@@ -52,6 +67,32 @@ record ImageExport(Volumes volumes, Terminal terminal) {
               || (damage != null
                   && (!damage.isConsistent() || (skipErrors && damage.droppedBytes() > 0)));
       return exit == ExitCode.GOOD && incomplete ? ExitCode.FAILED : exit;
+    }
+  }
+
+  /** Refuses a state that is not the present one, before anything is written. */
+  private static void requireWanted(VolumeName name, Damage damage, boolean earlierState)
+      throws FailedException {
+    if (!damage.isConsistent() || (damage.droppedBytes() > 0 && !earlierState)) {
+      throw new FailedException(
+          name
+              + " is damaged, so nothing was exported. "
+              + damage.describe()
+              + (damage.isConsistent() ? ". Add --earlier-state to export that state, or" : ". Add")
+              + " --skip-errors to export everything readable");
+    }
+  }
+
+  /** A raw image has no place for a mark, so no import could tell it from what it looks like. */
+  private static void requireUnambiguous(VolumeName name, BlockDevice volume) throws IOException {
+    Optional<ImageFormat> format = ImageImport.mistakenFor(ImageBytes.of(volume, volume.size()));
+    if (format.isPresent()) {
+      throw new FailedException(
+          "The bytes of "
+              + name
+              + " look like a complete "
+              + format.get()
+              + " image, so an import of them could give another disk. Nothing was exported. Add --ambiguous, and import the image with --format raw");
     }
   }
 

@@ -32,8 +32,9 @@ final class ImageHeaders {
   private ImageHeaders() {}
 
   /** Describes the other files that an image needs, if there are any. */
-  static Optional<String> dependency(ImageFormat format, FileChannel image) throws IOException {
-    ByteBuffer bigEndian = read(image, 0, SECTOR_BYTES);
+  static Optional<String> dependency(ImageFormat format, FileChannel file) throws IOException {
+    ImageBytes image = ImageBytes.of(file);
+    ByteBuffer bigEndian = image.read(0, SECTOR_BYTES);
     ByteBuffer littleEndian = bigEndian.duplicate().order(ByteOrder.LITTLE_ENDIAN);
     return switch (format) {
       case QCOW, QCOW2 ->
@@ -52,7 +53,7 @@ final class ImageHeaders {
   }
 
   /** Accepts only a sparse extent whose embedded descriptor lists nothing but that extent. */
-  private static Optional<String> vmdkDependency(FileChannel image, ByteBuffer header)
+  private static Optional<String> vmdkDependency(ImageBytes image, ByteBuffer header)
       throws IOException {
     long capacity = header.getLong(12);
     long descriptorSector = header.getLong(28);
@@ -65,10 +66,10 @@ final class ImageHeaders {
     int length =
         (int) Math.clamp(header.getLong(36), 0L, MAX_DESCRIPTOR_BYTES / SECTOR_BYTES)
             * SECTOR_BYTES;
-    String descriptor = text(read(image, descriptorSector * SECTOR_BYTES, length));
+    String descriptor = text(image.read(descriptorSector * SECTOR_BYTES, length));
     List<String> extents =
         VMDK_EXTENT.matcher(descriptor).results().map(extent -> extent.group(1)).toList();
-    String hints = descriptor + text(read(image, SECTOR_BYTES, VMDK_PARENT_BYTES));
+    String hints = descriptor + text(image.read(SECTOR_BYTES, VMDK_PARENT_BYTES));
     return dependencyIf(hints.contains("parentFileNameHint"), BACKING_FILE)
         .or(() -> dependencyIf(!extents.equals(List.of("SPARSE")), EXTENTS));
   }
@@ -80,14 +81,5 @@ final class ImageHeaders {
   /** The text up to the first NUL. */
   private static String text(ByteBuffer bytes) {
     return StandardCharsets.ISO_8859_1.decode(bytes.duplicate()).toString().split("\0", 2)[0];
-  }
-
-  /** Bytes beyond the end of the file read as zeros. */
-  private static ByteBuffer read(FileChannel file, long offset, int length) throws IOException {
-    ByteBuffer buffer = ByteBuffer.allocate(length);
-    for (int count = 0; count >= 0 && buffer.hasRemaining(); ) {
-      count = file.read(buffer, offset + buffer.position());
-    }
-    return buffer.clear();
   }
 }
