@@ -33,11 +33,15 @@ record ImageBytes(long size, Source source) {
 
   /** Returns a big-endian buffer. Bytes outside of the image read as zeros. */
   ByteBuffer read(long offset, int length) throws IOException {
-    ByteBuffer buffer = ByteBuffer.allocate(length);
+    return ByteBuffer.wrap(bytes(offset, length));
+  }
+
+  byte[] bytes(long offset, int length) throws IOException {
+    byte[] bytes = new byte[length];
     if (offset >= 0 && offset < size) {
-      source.read(offset, buffer.limit((int) Math.min(length, size - offset)));
+      source.read(offset, ByteBuffer.wrap(bytes, 0, (int) Math.min(length, size - offset)));
     }
-    return buffer.clear();
+    return bytes;
   }
 
   InputStream stream() {

@@ -243,8 +243,7 @@ record ImageImport(String source, @Nullable ImageFormat expected, Path scratch, 
       return new Imported(size, ImageFormat.RAW, layers);
     }
     ImageBytes copied = ImageBytes.of(device, size);
-    if (ImageFormat.detect(copied.read(size - TRAILER_BYTES, TRAILER_BYTES).array())
-        == ImageFormat.DMG) {
+    if (ImageFormat.detect(copied.bytes(size - TRAILER_BYTES, TRAILER_BYTES)) == ImageFormat.DMG) {
       throw new FailedException(
           source + " ends like a dmg image; convert it with qemu-img first. " + RAW_HINT);
     }
@@ -325,8 +324,7 @@ record ImageImport(String source, @Nullable ImageFormat expected, Path scratch, 
       return Optional.of(ImageFormat.VPC);
     }
     ImageFormat format =
-        ImageFormat.detect(
-            image.read(0, (int) Math.min(image.size(), ImageFormat.HEAD_BYTES)).array());
+        ImageFormat.detect(image.bytes(0, (int) Math.min(image.size(), ImageFormat.HEAD_BYTES)));
     boolean unpacked =
         switch (format.kind) {
           case RAW, ARCHIVE, FOREIGN -> false;
