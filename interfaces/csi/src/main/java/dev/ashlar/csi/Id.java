@@ -63,11 +63,6 @@ record Id(Kind kind, String name, String snapshot) {
     return new Id(kind, key + "-" + HexFormat.of().toHexDigits(random), "");
   }
 
-  /** Whether a snapshot is one that the driver has taken to clone a volume with a fresh id. */
-  static boolean isTemporary(String snapshot) {
-    return snapshot.startsWith(Storage.TEMPORARY_SNAPSHOT) && SUFFIX.matcher(snapshot).find();
-  }
-
   /** The key from which {@link #fresh} has made this id. */
   String key() {
     return SUFFIX.matcher(name).replaceFirst("");

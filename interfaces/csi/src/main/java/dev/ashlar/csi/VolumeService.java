@@ -214,7 +214,7 @@ record VolumeService(Cluster cluster) {
       Storage storage = cluster.storage(id);
       storage.unschedule(id);
       for (String snapshot : storage.snapshots(id).keySet()) {
-        if (Id.isTemporary(snapshot)) {
+        if (snapshot.startsWith(Storage.TEMPORARY_SNAPSHOT)) {
           storage.deleteSnapshot(id.at(snapshot));
         }
       }
