@@ -19,6 +19,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.replication.internal.Subtrees;
 import dev.ashlar.s3.S3Gateway;
 import dev.ashlar.s3.rules.StorageClasses;
 import dev.ashlar.testing.Seed;
@@ -218,6 +219,9 @@ class SharedTreeTest {
     }
     if (outcome == Outcome.DONE) {
       call.actor().driver().apply(op);
+      if (call.actor().driver() instanceof S3Driver) {
+        share(op.kind() == Kind.CLONE ? op.target() : op.path());
+      }
     } else {
       IOException refusal = assertThrows(IOException.class, () -> call.actor().driver().apply(op));
       history.add("    " + refusal);
@@ -232,6 +236,18 @@ class SharedTreeTest {
     if (outcome == Outcome.DONE && op.kind() == Kind.RESTORE) {
       model.nameNewestSnapshot(
           op.path(), admin.snapshots().list(inode(op.path())).getLast().name());
+    }
+  }
+
+  /** S3 creates private files and directories, while every user can read those of the model. */
+  private void share(String path) throws IOException {
+    for (String at = path;
+        at.length() > 1 && !at.contains(TreeModel.SNAPSHOTS);
+        at = TreeModel.parent(at)) {
+      Attr found = Subtrees.find(admin, inode(""), at);
+      if (found != null && (found.mode() & 0044) == 0) {
+        admin.setattr(found.inode(), AttrChange.NONE.mode(found.mode() | 0044));
+      }
     }
   }
 

@@ -162,8 +162,6 @@ final class VersionedTree {
     List<TreeOperation> all = new ArrayList<>();
     for (Kind kind :
         List.of(
-            Kind.CREATE,
-            Kind.PUT,
             Kind.APPEND,
             Kind.OVERWRITE,
             Kind.TRUNCATE,
@@ -180,8 +178,12 @@ final class VersionedTree {
               0,
               new byte[] {1}));
     }
-    all.add(operation(Kind.RENAME, SPARE, path));
-    all.add(operation(Kind.CLONE, SPARE, path));
+    if (path.startsWith("/.s3-versions/")) { // a current version can be replaced, which keeps it
+      all.add(new TreeOperation(Kind.CREATE, path, "", 0, 0, new byte[] {1}));
+      all.add(new TreeOperation(Kind.PUT, path, "", 0, 0, new byte[] {1}));
+      all.add(operation(Kind.RENAME, SPARE, path));
+      all.add(operation(Kind.CLONE, SPARE, path));
+    }
     all.add(operation(Kind.RENAME, TreeModel.parent(path), "/home/moved"));
     return all;
   }
