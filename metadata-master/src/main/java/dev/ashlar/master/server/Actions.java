@@ -91,7 +91,6 @@ record Actions(Metadata metadata) {
       case TreeCommand.SetReplicatedQuota m -> describeCommand(m.quota());
       case ObjectCommand.RemoveAccessKey m -> "removed the S3 key " + m.id();
       case TreeCommand.CreateSnapshot m -> snapshot("created", m.directory(), m.name());
-      case TreeCommand.CreateSafetySnapshot m -> snapshot("created", m.directory(), m.name());
       case TreeCommand.CreateLockedSnapshot m ->
           snapshot("created and locked", m.directory(), m.snapshot().name());
       case TreeCommand.DeleteSnapshot m -> snapshot("removed", m.directory(), m.name());

@@ -53,7 +53,7 @@ record CommandDriver(String masters, String credentials, Path scratch) implement
       case CHOWN -> run("chown", "" + op.number(), path);
       case RENAME -> run("mv", path, ROOT + op.target());
       case CLONE -> run("cp", path, ROOT + op.target());
-      case DELETE_TREE -> run("rm", "-r", path);
+      case DELETE_TREE -> run("rm", "-r", "--no-snapshot", path);
       case SNAPSHOT -> run("snapshot", "create", path + "@" + op.target());
       case DELETE_SNAPSHOT -> run("snapshot", "rm", path + "@" + op.target());
       case RESTORE -> run("snapshot", "restore", path + "@" + op.target());
