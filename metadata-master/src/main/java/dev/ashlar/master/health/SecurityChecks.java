@@ -59,7 +59,7 @@ public final class SecurityChecks {
   static List<Problem> expiring(List<PeerIdentity> certificates, Instant now) {
     Map<String, PeerIdentity> latest = new TreeMap<>();
     certificates.stream()
-        .sorted(Comparator.comparing(PeerIdentity::issued))
+        .sorted(Comparator.comparing(PeerIdentity::renewed))
         .forEach(identity -> latest.put(identity.toString(), identity));
     return latest.values().stream()
         .filter(identity -> now.plus(warningPeriod(identity)).isAfter(identity.expires()))
