@@ -118,6 +118,7 @@ final class HostCluster extends BenchCluster {
           host,
           List.of(
               "master",
+              "--read-lease", // as on physical hosts
               "--dir=" + directory.master(name),
               "--policy=" + settings.policy(),
               "--client=" + endpoint(number, 0),

@@ -146,6 +146,9 @@ public final class MasterCommand extends DescribedCommand {
             "log entries between copies of a small store (default 500000)"),
         CommandOptions.value("map-size", "SIZE", "maximum size of the metadata store (default 1t)"),
         CommandOptions.flag(
+            "read-lease",
+            "answer reads under a lease also in a virtual machine, which must then never be paused"),
+        CommandOptions.flag(
             "no-read-lease",
             "confirm every read with the other masters, without relying on clocks"),
         CommandOptions.flag(
@@ -369,8 +372,13 @@ public final class MasterCommand extends DescribedCommand {
         a.integer("snapshot-entries", (int) r.snapshotThreshold(), 1_000, MAX_SNAPSHOT_ENTRIES),
         r.logPreserved(),
         r.segmentBytes(),
-        !a.on("no-read-lease"),
+        usesReadLease(a),
         a.size("map-size", r.mapSizeBytes()),
         a.on("accept-torn-end"));
+  }
+
+  private static boolean usesReadLease(ServerArguments a) throws UsageException {
+    boolean wanted = a.on("read-lease");
+    return !a.on("no-read-lease") && (wanted || Processor.isPhysical());
   }
 }

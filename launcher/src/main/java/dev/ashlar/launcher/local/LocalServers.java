@@ -47,6 +47,7 @@ public record LocalServers(ClusterDirectory directory, ClusterSettings settings)
     Collections.addAll(a, "--peers", peers());
     Collections.addAll(a, "--policy", settings.policy());
     Collections.addAll(a, "--down-after", Durations.exact(settings.downAfter()));
+    a.add("--read-lease"); // a pause of this machine stops all masters alike
     a.add(new LocalCredentials(directory, settings).flag(name));
     a.addAll(settings.each().masterArguments());
     return new Member(name, true, List.of(settings.masterPort(i), settings.raftPort(i)), a);

@@ -132,6 +132,7 @@ final class TortureCluster implements AutoCloseable {
         plan.policy(),
         "--down-after",
         plan.ailments() ? "10m" : "6s",
+        "--read-lease",
         "--report-period",
         "30s",
         "--snapshot-entries",

@@ -40,6 +40,7 @@ public final class ShellWords {
   }
 
   /** Like {@link #command}, for a refusal that the replicas of all releases must word alike. */
+  @SuppressWarnings("AnnotateFormatMethod") // the product has no annotations of Error Prone
   public static String commandAt(int featureLevel, String format, Object... words) {
     return featureLevel >= FeatureLevel.QUOTED_REFUSALS
         ? command(format, words)
