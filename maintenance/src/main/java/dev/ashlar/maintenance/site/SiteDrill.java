@@ -84,8 +84,7 @@ public final class SiteDrill {
         ErrorCode.EXISTS,
         "%s is not marked as the directory of a drill, so it was left alone. Rename it, or remove it with %s"
             .formatted(
-                ShellWords.quote(home(job)),
-                ShellWords.command("ashlar rm -r %s", ShellWords.quote(home(job)))));
+                ShellWords.quote(home(job)), ShellWords.command("ashlar rm -r %s", home(job))));
   }
 
   public static void start(SiteAccess site, String name, Consumer<String> notices)

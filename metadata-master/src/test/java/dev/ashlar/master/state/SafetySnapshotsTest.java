@@ -206,6 +206,14 @@ class SafetySnapshotsTest {
   }
 
   @Test
+  void writerOfADropBoxCannotListItThroughOne() {
+    long box = StateFixture.attr(w.ask(new Command.Mkdir(home, "box", 01733, 0, 0))).inode();
+    refused(
+        ErrorCode.PERMISSION,
+        as(ALICE, new TreeCommand.CreateSafetySnapshot(box, "s", 1, 0, 1, 1)));
+  }
+
+  @Test
   void recordedLogReplays() throws Exception {
     try (MemoryStore store = new MemoryStore();
         WriteTxn txn = store.write()) {

@@ -314,12 +314,16 @@ public final class CommandGuard {
     permissions.require(m.directory(), Mode.WRITE);
   }
 
-  /** The owner of a read-only directory can make it writable. */
+  /**
+   * The taker owns the top of the snapshot, and so must be allowed to list the directory. Its owner
+   * can take that right.
+   */
   private void takeSafetySnapshot(TreeCommand m) {
     if (!c.has(FeatureLevel.PRIVATE_SAFETY_SNAPSHOTS)) {
       manageTree(m);
     } else if (!permissions.owns(permissions.directory(m.directory()))) {
       permissions.require(m.directory(), Mode.WRITE | Mode.SEARCH);
+      permissions.require(m.directory(), Mode.READ);
     }
   }
 
