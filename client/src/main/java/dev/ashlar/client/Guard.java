@@ -4,6 +4,7 @@ import dev.ashlar.client.internal.file.MutableFile;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.Precondition;
@@ -48,9 +49,12 @@ public final class Guard {
     this.conditions = conditions;
   }
 
-  /** Adds that a name still refers to an inode, or is still free if {@code inode} is 0. */
+  /**
+   * Adds that a name still refers to an inode, or is still free if {@code inode} is 0. A name in a
+   * snapshot adds nothing, so that its change is refused as read-only.
+   */
   public Guard named(long parent, String name, long inode) {
-    return and(new Precondition.Named(parent, name, inode));
+    return SnapshotIds.isFrozen(parent) ? this : and(new Precondition.Named(parent, name, inode));
   }
 
   /** Adds that a file's content, or a directory's set of entries, is still as in {@code seen}. */

@@ -371,6 +371,15 @@ public final class Snapshots {
                     + "' of this directory: see 'ashlar snapshot list'"));
   }
 
+  /**
+   * Deletes this very snapshot. Fails with CONFLICT if it has gone, even if another has its name.
+   */
+  public void delete(Snapshot snapshot) throws AshlarException {
+    new Guard(services, List.of())
+        .snapshot(snapshot)
+        .run(() -> delete(snapshot.directory(), snapshot.name()));
+  }
+
   /** Sets or removes a schedule, which the leading master follows. */
   public void schedule(TreeCommand.SetSchedule schedule) throws AshlarException {
     masters().run(schedule);

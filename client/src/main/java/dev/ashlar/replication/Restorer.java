@@ -225,9 +225,7 @@ public final class Restorer {
         if (undone != null) {
           var _ =
               Calls.attempt(
-                  () -> fs.snapshots().delete(safety.directory(), safety.name()),
-                  ErrorCode.NOT_FOUND,
-                  ErrorCode.PERMISSION);
+                  () -> fs.snapshots().delete(safety), ErrorCode.CONFLICT, ErrorCode.PERMISSION);
         }
       }
     }
@@ -269,9 +267,12 @@ public final class Restorer {
       String created = path.get(before.size());
       Attr found = TreeEditor.find(fs, SnapshotIds.inode(parent), created);
       if (found != null && !found.isDirectory()) {
-        fs.unlink(SnapshotIds.inode(parent), created);
+        fs.guard()
+            .named(SnapshotIds.inode(parent), created, found.inode())
+            .run(() -> fs.unlink(SnapshotIds.inode(parent), created));
+      } else if (found != null) {
+        new Trees(fs, world).delete(SnapshotIds.inode(parent), created, found);
       }
-      new Trees(fs, world).delete(SnapshotIds.inode(parent), created);
     }
     return failed;
   }

@@ -145,8 +145,10 @@ public final class TreeReceiver implements Replica.Receiver {
 
   /** Keeps an interrupted transfer from being resumed after its work was replaced. */
   static void forgetInterrupted(AshlarFileSystem fs, long directory) throws AshlarException {
-    if (interrupted(fs.snapshots().list(directory)).isPresent()) {
-      fs.snapshots().delete(directory, MARKER);
+    Snapshot left =
+        find(fs.snapshots().list(directory), snapshot -> snapshot.name().equals(MARKER));
+    if (left != null) {
+      fs.snapshots().delete(left);
     }
   }
 
@@ -169,7 +171,7 @@ public final class TreeReceiver implements Replica.Receiver {
             + "@"
             + safety.name()
             + " keeps the previous state");
-    fs.snapshots().delete(directory, MARKER);
+    fs.snapshots().delete(left);
   }
 
   private static @Nullable Snapshot find(List<Snapshot> snapshots, Predicate<Snapshot> wanted) {
@@ -206,7 +208,7 @@ public final class TreeReceiver implements Replica.Receiver {
     }
     Snapshot left = find(snapshots, snapshot -> snapshot.name().equals(MARKER));
     if (left != null && base != null && base.id() > left.id()) {
-      fs.snapshots().delete(directory, MARKER); // this transfer starts from what that one left
+      fs.snapshots().delete(left); // this transfer starts from what that one left
       left = null;
     }
     Snapshot frozen = left == null ? createMarker() : left;
@@ -217,7 +219,7 @@ public final class TreeReceiver implements Replica.Receiver {
       }
     } catch (AshlarException e) {
       if (left == null) {
-        fs.snapshots().delete(directory, MARKER);
+        fs.snapshots().delete(frozen);
       }
       throw e;
     }
@@ -233,7 +235,7 @@ public final class TreeReceiver implements Replica.Receiver {
               + " keeps the previous state");
       wasTorn = left != null;
       Objects.requireNonNull(restorer).restoreAll(forced);
-      fs.snapshots().delete(directory, MARKER);
+      fs.snapshots().delete(frozen);
       frozen = createMarker();
     } else if (left != null) {
       resumes = resumeOrUndo(left, snapshots);
@@ -302,7 +304,7 @@ public final class TreeReceiver implements Replica.Receiver {
     }
     new RemovalCheck(fs).requirePart(directory, left.root(), _ -> false);
     var _ = returnTo(left, "Undoing an interrupted transfer");
-    fs.snapshots().delete(directory, MARKER);
+    fs.snapshots().delete(left);
     return false;
   }
 
@@ -387,13 +389,13 @@ public final class TreeReceiver implements Replica.Receiver {
     try {
       lock.check();
       Snapshot earlier = forced == null ? Objects.requireNonNull(marker) : forced;
-      fs.snapshots().delete(directory, returnTo(earlier, null).name());
-      fs.snapshots().delete(directory, MARKER);
+      fs.snapshots().delete(returnTo(earlier, null));
+      fs.snapshots().delete(Objects.requireNonNull(marker));
       if (wasTorn) {
         var _ = fs.snapshots().create(directory, MARKER);
       }
       if (forced != null) {
-        fs.snapshots().delete(directory, forced.name());
+        fs.snapshots().delete(forced);
         notices.accept(path + " has its changes back");
       }
       removeEmpty(fs, created);

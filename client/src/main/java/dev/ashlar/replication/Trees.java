@@ -53,9 +53,13 @@ public record Trees(AshlarFileSystem fs, World world) {
    */
   public void delete(long parent, String name) throws IOException {
     Attr top = TreeEditor.find(fs, parent, name);
-    if (top == null || !top.isDirectory()) {
-      return;
+    if (top != null && top.isDirectory()) {
+      delete(parent, name, top);
     }
+  }
+
+  /** Like {@link #delete(long, String)}, but leaves another directory that has taken the name. */
+  public void delete(long parent, String name, Attr top) throws IOException {
     requireNoSnapshots(top.inode());
     try (OrderedTasks tasks = new OrderedTasks(world);
         TreeRemoval removal =
@@ -110,6 +114,6 @@ public record Trees(AshlarFileSystem fs, World world) {
         TreeSender sender = new TreeSender(fs, world, editor, editor)) {
       sender.sendTree(0, source.root());
     }
-    fs.snapshots().delete(directory, empty.name());
+    fs.snapshots().delete(empty);
   }
 }

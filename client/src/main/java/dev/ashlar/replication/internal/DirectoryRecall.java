@@ -79,14 +79,15 @@ public final class DirectoryRecall {
 
   /** Removes a snapshot. If mappings may hold it, they first get their time to end. */
   public void removeSnapshot(String name) throws AshlarException {
+    TreeReply.Snapshot snapshot = fs.snapshots().get(directory, name);
     try {
-      fs.snapshots().delete(directory, name);
+      fs.snapshots().delete(snapshot);
     } catch (AshlarException e) {
       if (!ErrorReason.SNAPSHOT_HELD.isCauseOf(e) || !mayHaveVolumes()) {
         throw e;
       }
       awaitRelease(name);
-      fs.snapshots().delete(directory, name);
+      fs.snapshots().delete(snapshot);
     }
   }
 

@@ -36,7 +36,9 @@ public final class GuardScope {
 
   /** Returns the command to send in place of {@code command}. */
   Command apply(Command command) throws AshlarException {
-    if (!active.isBound() || !Command.Guarded.accepts(command)) {
+    if (!active.isBound()
+        || active.get().conditions().isEmpty()
+        || !Command.Guarded.accepts(command)) {
       return command;
     }
     Active scope = active.get();
