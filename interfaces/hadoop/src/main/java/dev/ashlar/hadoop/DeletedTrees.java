@@ -11,7 +11,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.UUID;
-import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
@@ -29,13 +28,7 @@ record DeletedTrees(AshlarFileSystem fs, Trees trees) {
    * The age from which this user purges its own hidden trees. It can be short: if the delete is
    * still running, both remove the same entries, and the next listing removes any that remain.
    */
-  private static final Duration OWN_ABANDONED_AFTER = Duration.ofMinutes(1);
-
-  /**
-   * The age for other users' trees. Their delete may yet be denied, and must then find the
-   * remaining files.
-   */
-  private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
+  private static final Duration PURGED_AFTER = Duration.ofMinutes(1);
 
   private static final int PAGE = 100;
 
@@ -44,12 +37,15 @@ record DeletedTrees(AshlarFileSystem fs, Trees trees) {
     trees.requireNoSnapshots(top.attr().inode());
     String hidden = PREFIX + uidPrefix() + UUID.randomUUID();
     try {
-      fs.rename(top.parent(), top.name(), top.parent(), hidden, true, false);
+      fs.guard()
+          .named(top.parent(), top.name(), top.attr().inode())
+          .run(() -> fs.rename(top.parent(), top.name(), top.parent(), hidden, true, false));
     } catch (AshlarException e) {
       if (e.reason() != ErrorReason.NEEDS_COPY) {
         throw e;
       }
-      trees.delete(top.parent(), top.name()); // its objects become old versions under their keys
+      // Its objects become old versions under their keys.
+      trees.delete(top.parent(), top.name(), top.attr());
       return;
     }
     try {
@@ -82,26 +78,27 @@ record DeletedTrees(AshlarFileSystem fs, Trees trees) {
     return uid == null ? "" : Integer.toUnsignedString(uid) + "-";
   }
 
-  /** Whether the tree was deleted with this client's permissions. */
-  boolean isOwn(MasterReply.Entry hidden) {
+  /**
+   * Whether the tree was deleted with this client's permissions. Another user's delete may yet be
+   * denied, however long it has paused, and must then find the remaining files.
+   */
+  private boolean isOwn(MasterReply.Entry hidden) {
     Matcher name = NAME.matcher(hidden.name());
     return name.matches() && uidPrefix().equals(name.group(1));
   }
 
-  void purgeIfAbandoned(long parent, MasterReply.Entry hidden) {
+  void purgeIfOwnAndOld(long parent, MasterReply.Entry hidden) {
     Instant renamed = Instant.EPOCH.plusNanos(hidden.attr().changedNs());
-    if (renamed
-        .plus(isOwn(hidden) ? OWN_ABANDONED_AFTER : ABANDONED_AFTER)
-        .isBefore(Instant.now())) {
+    if (isOwn(hidden) && renamed.plus(PURGED_AFTER).isBefore(Instant.now())) {
       purge(parent, hidden.name());
     }
   }
 
-  /** Each call removes up to a page of hidden trees. */
-  void purgeAll(long parent, Predicate<MasterReply.Entry> wanted) {
+  /** Each call removes up to a page of this user's hidden trees. */
+  void purgeOwn(long parent) {
     try {
       fs.readdir(parent, PREFIX, PAGE).entries().stream()
-          .filter(entry -> isHidden(entry) && wanted.test(entry))
+          .filter(entry -> isHidden(entry) && isOwn(entry))
           .forEach(entry -> purge(parent, entry.name()));
     } catch (AshlarException e) {
       LOG.debug("Cannot look for the remains of interrupted deletes: {}", e.getMessage());

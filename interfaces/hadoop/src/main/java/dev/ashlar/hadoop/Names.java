@@ -2,9 +2,11 @@ package dev.ashlar.hadoop;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.BucketView;
+import dev.ashlar.client.Guard;
 import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
@@ -17,7 +19,6 @@ import java.util.ArrayDeque;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
-import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import org.apache.hadoop.fs.FileAlreadyExistsException;
 import org.apache.hadoop.fs.FileStatus;
@@ -32,7 +33,6 @@ import org.jspecify.annotations.Nullable;
 /** Finds, lists, renames and deletes by Hadoop's rules. All paths are absolute. Thread-safe. */
 final class Names {
   static final long BLOCK_BYTES = 128 << 20;
-  private static final String CONCATENATED = ".ashlar-concatenated-";
   private static final int PAGE = 1_000;
 
   private final AshlarFileSystem fs;
@@ -149,7 +149,7 @@ final class Names {
   private Optional<FileStatus> show(Path directory, long inode, MasterReply.Entry entry)
       throws AshlarException {
     if (DeletedTrees.isHidden(entry)) {
-      deleted.purgeIfAbandoned(inode, entry);
+      deleted.purgeIfOwnAndOld(inode, entry);
       return Optional.empty();
     }
     Path path = new Path(directory, new Path(null, null, "./" + entry.name()));
@@ -198,7 +198,20 @@ final class Names {
       throws AshlarException {
     volumes.check(from.parent(), from.name());
     volumes.check(parent, name);
-    fs.rename(from.parent(), from.name(), parent, name, !overwrite, false);
+    change(from, () -> fs.rename(from.parent(), from.name(), parent, name, !overwrite, false));
+  }
+
+  /** Fails with NOT_FOUND if the object has lost its name, even if another one has that now. */
+  private void change(MasterReply.Resolved found, Guard.Action<AshlarException> step)
+      throws AshlarException {
+    if (!guard(found).attempt(step)) {
+      throw new AshlarException(
+          ErrorCode.NOT_FOUND, "'" + found.name() + "' was removed or replaced meanwhile");
+    }
+  }
+
+  private Guard guard(MasterReply.Resolved found) {
+    return fs.guard().named(found.parent(), found.name(), found.attr().inode());
   }
 
   boolean delete(Path path, boolean recursive) throws IOException {
@@ -207,7 +220,7 @@ final class Names {
       MasterReply.Resolved parent = recursive ? find(path.getParent(), true) : null;
       if (parent != null && parent.attr().isDirectory()) {
         // This may repeat a delete that was interrupted.
-        deleted.purgeAll(parent.attr().inode(), deleted::isOwn);
+        deleted.purgeOwn(parent.attr().inode());
       }
       return false;
     }
@@ -221,7 +234,7 @@ final class Names {
     volumes.check(found.parent(), found.name());
     try {
       if (!directory) {
-        fs.unlink(found.parent(), found.name());
+        guard(found).run(() -> fs.unlink(found.parent(), found.name()));
       } else if (recursive && found.attr().size() > 0) {
         deleted.delete(found);
       } else {
@@ -232,35 +245,22 @@ final class Names {
       if (e.code() == ErrorCode.NOT_EMPTY && recursive) {
         throw new IOException(path + ": " + e.getMessage(), e);
       }
-      if (!e.isMissing(found.parent())) {
+      if (e.reason() != ErrorReason.TARGET_CHANGED && !e.isMissing(found.parent())) {
         throw e;
       }
       return false;
     }
   }
 
-  /**
-   * Deletes a file, or a link to it, unless it has been changed or replaced. The masters have no
-   * such condition, so the file is checked under a name that nobody else uses.
-   */
+  /** Deletes a file, or a link to it, unless it has been changed or replaced. */
   void deleteUnchanged(Path path, Attr expected) throws IOException {
     MasterReply.Resolved found = find(path, false);
     if (found == null
         || (found.attr().type() != FileType.SYMLINK && !same(found.attr(), expected))) {
       return;
     }
-    String aside = CONCATENATED + UUID.randomUUID();
-    if (!Calls.unlessMissing(
-        found.parent(),
-        () -> fs.rename(found.parent(), found.name(), found.parent(), aside, true, false))) {
-      return;
-    }
-
-    if (same(fs.lookup(found.parent(), aside), found.attr())) {
-      fs.unlink(found.parent(), aside);
-    } else {
-      fs.rename(found.parent(), aside, found.parent(), found.name(), true, false);
-    }
+    var _ =
+        guard(found).unchanged(found.attr()).attempt(() -> fs.unlink(found.parent(), found.name()));
   }
 
   private static boolean same(Attr a, Attr b) {
@@ -269,10 +269,10 @@ final class Names {
 
   private void deleteEmpty(MasterReply.Resolved directory, boolean recursive) throws IOException {
     if (directory.attr().size() > 0) {
-      deleted.purgeAll(directory.attr().inode(), _ -> true);
+      deleted.purgeOwn(directory.attr().inode());
     }
     try {
-      fs.rmdir(directory.parent(), directory.name());
+      guard(directory).run(() -> fs.rmdir(directory.parent(), directory.name()));
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NOT_EMPTY || !recursive) {
         throw e;

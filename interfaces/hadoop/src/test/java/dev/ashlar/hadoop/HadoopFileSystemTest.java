@@ -13,8 +13,10 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.OpenFile;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.replication.Trees;
 import dev.ashlar.testing.ProcessCluster;
 import java.io.IOException;
 import java.io.InputStream;
@@ -278,6 +280,28 @@ class HadoopFileSystemTest {
     cluster.mkdirs(Names.text(dir) + "/.ashlar-deleted-" + new UUID(1, 2) + "/rest", 0755);
     assertEquals(0, fs.listStatus(dir).length);
     assertTrue(fs.delete(dir, false));
+  }
+
+  @Test
+  void hiddenTreeOfAnotherUserGoesOnlyWithARecursiveDeleteOfItsParent() throws IOException {
+    String hidden = Names.text(dir) + "/.ashlar-deleted-1000-" + new UUID(1, 2);
+    cluster.mkdirs(hidden + "/rest", 0755);
+
+    assertThrows(IOException.class, () -> fs.delete(dir, false));
+    assertEquals(1, cluster.resolve(hidden).attr().size());
+    assertTrue(fs.delete(dir, true));
+  }
+
+  @Test
+  void pausedDeleteLeavesANewTreeOfTheSameName() throws IOException {
+    Path tree = write("tree/f", "old").getParent();
+    var began = cluster.resolve(Names.text(tree));
+    assertTrue(fs.rename(tree, new Path(dir, "moved")));
+    Path file = write("tree/f", "new");
+
+    var deleted = new DeletedTrees(cluster, new Trees(cluster, RealWorld.INSTANCE));
+    assertThrows(IOException.class, () -> deleted.delete(began));
+    assertEquals("new", read(file));
   }
 
   @Test
