@@ -10,6 +10,7 @@ import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.transfer.Targets;
 import dev.ashlar.client.Paths;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.util.List;
@@ -80,10 +81,18 @@ public final class MvCommand extends FileCommand {
     if (!from.attr().isDirectory()) {
       targets.take(place);
     }
+    Attr old = place.existing();
     files.whileNamed(
         from.parent(),
         from.name(),
         from.attr().inode(),
-        () -> files.rename(from.parent(), from.name(), place.parent(), place.name(), noReplace));
+        () ->
+            files.whileNamed(
+                place.parent(),
+                place.name(),
+                old == null ? 0 : old.inode(),
+                () ->
+                    files.rename(
+                        from.parent(), from.name(), place.parent(), place.name(), noReplace)));
   }
 }

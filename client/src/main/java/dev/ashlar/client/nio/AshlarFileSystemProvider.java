@@ -154,7 +154,7 @@ public final class AshlarFileSystemProvider extends FileSystemProvider {
 
   @Override
   public void createDirectory(Path dir, FileAttribute<?>... attrs) throws IOException {
-    Namespace.createDirectory(ClusterPath.from(dir), Permissions.initial(0755, attrs));
+    var _ = Namespace.createDirectory(ClusterPath.from(dir), Permissions.initial(0755, attrs));
   }
 
   @Override
@@ -163,7 +163,8 @@ public final class AshlarFileSystemProvider extends FileSystemProvider {
     if (attrs.length > 0) {
       throw Errors.unsupported("initial attributes of a symbolic link");
     }
-    Namespace.createSymbolicLink(ClusterPath.from(link), ClusterPath.from(target).toString());
+    var _ =
+        Namespace.createSymbolicLink(ClusterPath.from(link), ClusterPath.from(target).toString());
   }
 
   @Override

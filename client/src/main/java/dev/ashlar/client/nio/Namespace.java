@@ -8,6 +8,7 @@ import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.Guard;
 import dev.ashlar.client.OpenFile;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.PosixFileSystem;
@@ -37,16 +38,18 @@ import java.util.UUID;
 final class Namespace {
   private Namespace() {}
 
-  static void createDirectory(ClusterPath path, int mode) throws IOException {
+  static Attr createDirectory(ClusterPath path, int mode) throws IOException {
     ClusterFileSystem fs = path.getFileSystem();
     Entry entry = Lookup.newEntry(path);
-    Errors.run(path, () -> fs.posix().mkdir(entry.parent(), entry.name(), mode, fs.owner()));
+    return Errors.call(
+        path, () -> fs.posix().mkdir(entry.parent(), entry.name(), mode, fs.owner()));
   }
 
-  static void createSymbolicLink(ClusterPath path, String target) throws IOException {
+  static Attr createSymbolicLink(ClusterPath path, String target) throws IOException {
     ClusterFileSystem fs = path.getFileSystem();
     Entry entry = Lookup.newEntry(path);
-    Errors.run(path, () -> fs.posix().symlink(entry.parent(), entry.name(), target, fs.owner()));
+    return Errors.call(
+        path, () -> fs.posix().symlink(entry.parent(), entry.name(), target, fs.owner()));
   }
 
   static void createLink(ClusterPath path, ClusterPath existing) throws IOException {
@@ -101,15 +104,14 @@ final class Namespace {
       }
       requireReplaceable(target, old, replace);
       if (old.isDirectory() != attr.isDirectory()) {
-        replaceOtherType(source, target);
+        replaceOtherType(source, attr, target, old);
         return;
       }
     }
-    rename(source, target, !replace, false);
+    rename(source, target, !replace);
   }
 
-  private static void rename(
-      ClusterPath source, ClusterPath target, boolean noReplace, boolean exchange)
+  private static void rename(ClusterPath source, ClusterPath target, boolean noReplace)
       throws IOException {
     Entry from = Lookup.changeableEntry(source);
     Entry to = Lookup.changeableEntry(target);
@@ -119,18 +121,54 @@ final class Namespace {
             source
                 .getFileSystem()
                 .posix()
-                .rename(from.parent(), from.name(), to.parent(), to.name(), noReplace, exchange));
+                .rename(from.parent(), from.name(), to.parent(), to.name(), noReplace, false));
   }
 
   /** Replaces a target of another type. It is deleted last, so that a failure preserves it. */
-  private static void replaceOtherType(ClusterPath source, ClusterPath target) throws IOException {
-    rename(source, target, false, true);
+  private static void replaceOtherType(ClusterPath source, Attr moved, ClusterPath target, Attr old)
+      throws IOException {
+    Entry from = Lookup.changeableEntry(source);
+    Entry to = Lookup.changeableEntry(target);
+    exchange(target, from, moved, to, old);
     try {
-      delete(source);
+      deleteExactly(source, old);
     } catch (IOException e) {
-      rename(source, target, false, true);
+      exchange(target, from, old, to, moved);
       throw e;
     }
+  }
+
+  /** Fails unless both names still refer to the given objects. */
+  private static void exchange(ClusterPath path, Entry a, Attr atA, Entry b, Attr atB)
+      throws IOException {
+    ClusterFileSystem fs = path.getFileSystem();
+    Guard guard =
+        fs.client()
+            .guard()
+            .named(a.parent(), a.name(), atA.inode())
+            .named(b.parent(), b.name(), atB.inode());
+    Errors.run(
+        path,
+        () ->
+            guard.run(
+                () -> fs.posix().rename(a.parent(), a.name(), b.parent(), b.name(), false, true)));
+  }
+
+  /** Deletes an object as a later step of a call. Fails if another one has taken its name. */
+  static void deleteExactly(ClusterPath path, Attr object) throws IOException {
+    ClusterFileSystem fs = path.getFileSystem();
+    Entry entry = Lookup.changeableEntry(path);
+    Guard guard = fs.client().guard().named(entry.parent(), entry.name(), object.inode());
+    Errors.run(
+        path,
+        () ->
+            guard.run(() -> {
+              if (object.isDirectory()) {
+                fs.client().rmdir(entry.parent(), entry.name());
+              } else {
+                fs.posix().unlink(entry.parent(), entry.name());
+              }
+            }));
   }
 
   private static void moveAcross(ClusterPath source, ClusterPath target, List<CopyOption> options)
@@ -147,7 +185,7 @@ final class Namespace {
     copy(source, target, copyOptions);
     // Two addresses can lead to one cluster, where the copy may have replaced the source itself.
     if (Lookup.attr(source, false).inode() == attr.inode()) {
-      delete(source);
+      deleteExactly(source, attr);
     }
   }
 
@@ -179,16 +217,17 @@ final class Namespace {
         return;
       }
     }
-    switch (type) {
-      case DIRECTORY -> createDirectory(target, mode);
-      case SYMLINK -> createSymbolicLink(target, link);
-      default -> {
-        StageOptions stage = StageOptions.DEFAULT.withMode(mode).withReplace(replace);
-        Errors.run(target, () -> copyFile(source.getFileSystem(), attr, target, stage));
-      }
-    }
+    Attr copy =
+        switch (type) {
+          case DIRECTORY -> createDirectory(target, mode);
+          case SYMLINK -> createSymbolicLink(target, link);
+          default -> {
+            StageOptions stage = StageOptions.DEFAULT.withMode(mode).withReplace(replace);
+            yield Errors.call(target, () -> copyFile(source.getFileSystem(), attr, target, stage));
+          }
+        };
     if (options.contains(COPY_ATTRIBUTES)) {
-      setAttributes(target, attr, xattrs);
+      setAttributes(target, copy, attr, xattrs);
     }
   }
 
@@ -211,7 +250,7 @@ final class Namespace {
   }
 
   static void copyAttributes(ClusterPath source, Attr attr, ClusterPath target) throws IOException {
-    setAttributes(target, attr, copiedXattrs(source, attr));
+    setAttributes(target, Lookup.attr(target, false), attr, copiedXattrs(source, attr));
   }
 
   /** The user's attributes, and then the ACLs, without which the mode could grant too much. */
@@ -232,8 +271,8 @@ final class Namespace {
   }
 
   /** As in the JDK, a caller who cannot set the owner still gets the times. */
-  private static void setAttributes(ClusterPath target, Attr attr, Map<String, byte[]> xattrs)
-      throws IOException {
+  private static void setAttributes(
+      ClusterPath target, Attr copy, Attr attr, Map<String, byte[]> xattrs) throws IOException {
     PosixFileSystem posix = target.getFileSystem().posix();
     AttrChange times = AttrChange.NONE.accessedNs(attr.accessedNs()).modifiedNs(attr.modifiedNs());
     AttrChange all = times.uid(attr.uid()).gid(attr.gid());
@@ -241,7 +280,6 @@ final class Namespace {
     Errors.run(
         target,
         () -> {
-          Attr copy = Lookup.attr(target, false);
           if (!xattrs.isEmpty() && (copy.mode() & 0200) == 0) { // user.* needs write permission
             var _ = posix.setattr(copy.inode(), AttrChange.NONE.mode(copy.mode() | 0200));
           }
@@ -256,7 +294,7 @@ final class Namespace {
         });
   }
 
-  private static void copyFile(
+  private static Attr copyFile(
       ClusterFileSystem from, Attr attr, ClusterPath target, StageOptions options)
       throws IOException {
     Entry entry = options.replace() ? Lookup.changeableEntry(target) : Lookup.newEntry(target);
@@ -264,14 +302,13 @@ final class Namespace {
       var _ = file.sync(); // the copy includes what other channels have buffered
     }
     if (from == target.getFileSystem()) {
-      var _ = from.client().cloneFile(attr.inode(), entry.parent(), entry.name(), options);
-      return;
+      return from.client().cloneFile(attr.inode(), entry.parent(), entry.name(), options);
     }
     try (FileReader in = from.client().reader(attr.inode());
         FileWriter out =
             target.getFileSystem().client().stage(entry.parent(), entry.name(), options)) {
       in.transferTo(out);
-      var _ = out.commit();
+      return out.commit();
     }
   }
 
