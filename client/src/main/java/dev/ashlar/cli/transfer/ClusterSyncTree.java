@@ -8,12 +8,14 @@ import dev.ashlar.cli.remote.ClusterFiles;
 import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.FileLocks;
 import dev.ashlar.client.FileReader;
+import dev.ashlar.client.LockOwner;
 import dev.ashlar.client.Paths;
+import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
-import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
@@ -25,7 +27,6 @@ import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -35,9 +36,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The side of {@code ashlar sync} that is in the cluster. */
 sealed class ClusterSyncTree implements SyncTree permits UserRestore.Tree {
-  /** A download through a mount may still be writing a temporary file that is younger. */
-  private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
-
   private final ClusterFiles files;
   private final VolumeLogs volumes;
   private final Put put;
@@ -197,13 +195,22 @@ sealed class ClusterSyncTree implements SyncTree permits UserRestore.Tree {
 
   @Override
   public void remove(Node item) throws IOException {
-    if (isTemporary(item.name())
-        && item.type() == NodeType.FILE
-        && item.attr().links() == 1
-        && RealWorld.INSTANCE.wallNs() - item.attr().changedNs() < ABANDONED_AFTER.toNanos()) {
+    if (isTemporary(item.name()) && item.type() == NodeType.FILE && mayBeLocked(item.attr())) {
       return;
     }
     files.protectVolumes(item.parent(), item.name());
     var _ = files.remove(item.parent(), item.name(), item.attr());
+  }
+
+  /** A download through a mount locks its {@link PartFile} for as long as it lives. */
+  private boolean mayBeLocked(Attr file) throws IOException {
+    try (PosixFileSystem posix = new PosixFileSystem(files.fs())) {
+      LockOwner owner = new LockOwner(file.inode(), LockOwner.Kind.RANGE, 1, 0);
+      return Calls.orElse(
+          () -> posix.locks().test(owner, 0, FileLocks.END, false).isPresent(),
+          true,
+          ErrorCode.PERMISSION,
+          ErrorCode.NOT_FOUND);
+    }
   }
 }

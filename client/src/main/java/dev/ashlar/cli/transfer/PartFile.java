@@ -35,7 +35,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class PartFile implements GatheringByteChannel {
   private static final Duration CHECKPOINT = Duration.ofSeconds(1);
-  private static final Duration ABANDONED_AFTER = Duration.ofDays(1);
   private static final int SOURCE_BYTES = 3 * Long.BYTES;
   private static final int TRAILER_BYTES = SOURCE_BYTES + Long.BYTES;
 
@@ -138,20 +137,15 @@ final class PartFile implements GatheringByteChannel {
     }
   }
 
-  /** Removes what a process has left behind, unless one is still writing it. */
+  /** Removes what a process has left behind, unless one may still be writing it. */
   static void removeAbandoned(Path path) throws IOException {
     if (Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS)) {
       try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
         if (!tryLock(channel, true)) {
           return;
         }
-      } catch (NoSuchFileException e) {
-        return;
-      } catch (AccessDeniedException e) { // its lock cannot be tested, so its age decides
-        long changedNs = LocalAttributes.stat(path).changedNs();
-        if (RealWorld.INSTANCE.wallNs() - changedNs < ABANDONED_AFTER.toNanos()) {
-          return;
-        }
+      } catch (NoSuchFileException | AccessDeniedException e) {
+        return; // it has gone, or its lock cannot be tested
       }
     }
     Files.deleteIfExists(path);

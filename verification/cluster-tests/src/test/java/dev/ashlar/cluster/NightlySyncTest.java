@@ -3,6 +3,9 @@ package dev.ashlar.cluster;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.client.FileLocks;
+import dev.ashlar.client.LockOwner;
+import dev.ashlar.client.PosixFileSystem;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
@@ -177,12 +180,25 @@ class NightlySyncTest extends SyncFixture {
       first.destroyForcibly();
     }
     sh("cmp source/a/large actual/large");
+  }
 
-    String part =
-        "REMOTE/b/.ashlar-" + new UUID(1, 2) + ".part"; // as a download into a mount leaves it
-    run("put DIR/source/b/small " + part);
+  @Test
+  void partOfADownloadIntoAMountStaysForAsLongAsItIsLocked() throws IOException {
+    String name = ".ashlar-" + new UUID(1, 2) + ".part";
+    sh("touch source/f");
+    run("sync DIR/source :REMOTE");
+    run("put DIR/source/f REMOTE/" + name);
+    try (PosixFileSystem mount = new PosixFileSystem(fs)) {
+      long part = fs.resolve(remote + "/" + name).attr().inode();
+      var _ =
+          mount
+              .locks()
+              .lock(new LockOwner(part, LockOwner.Kind.RANGE, 1, 0), 0, FileLocks.END, true);
+      run("sync DIR/source :REMOTE --delete");
+      run("stat REMOTE/" + name);
+    }
     run("sync DIR/source :REMOTE --delete");
-    run("stat " + part);
+    assertEquals("f\n", run("ls REMOTE"));
   }
 
   @Test
