@@ -50,7 +50,7 @@ record Ext4(BlockStorage blocks, Id id, String device) {
   }
 
   private Id snapshot() {
-    return id.at(Storage.TEMPORARY_SNAPSHOT + "growth");
+    return id.at(Storage.GROWTH_SNAPSHOT);
   }
 
   /** Explains damage. A fenced node can leave an old snapshot, so the advice discards nothing. */

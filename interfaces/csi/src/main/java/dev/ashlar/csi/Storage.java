@@ -14,6 +14,9 @@ interface Storage {
    */
   String TEMPORARY_SNAPSHOT = "_for-";
 
+  /** The snapshot that exists while a file system grows. */
+  String GROWTH_SNAPSHOT = TEMPORARY_SNAPSHOT + "growth";
+
   /** Empty if the volume does not exist. A directory without a quota has 0. */
   OptionalLong size(Id volume) throws IOException;
 

@@ -19,6 +19,7 @@ import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.csi.v1.VolumePage;
 import dev.ashlar.csi.v1.VolumeResponse;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.internal.attachment.Attachments;
 import io.grpc.Status;
@@ -214,13 +215,29 @@ record VolumeService(Cluster cluster) {
       Storage storage = cluster.storage(id);
       storage.unschedule(id);
       for (String snapshot : storage.snapshots(id).keySet()) {
-        if (snapshot.startsWith(Storage.TEMPORARY_SNAPSHOT)) {
+        if (isOwn(id.at(snapshot))) {
           storage.deleteSnapshot(id.at(snapshot));
         }
       }
       cluster.collect(id);
     }
     return Empty.getDefaultInstance();
+  }
+
+  /** Whether the driver has taken a snapshot: for a growth, or for a clone that it has recorded. */
+  private boolean isOwn(Id snapshot) throws IOException {
+    String name = snapshot.snapshot();
+    if (!name.startsWith(Storage.TEMPORARY_SNAPSHOT)) {
+      return false;
+    }
+    Id clone = new Id(snapshot.kind(), name.substring(Storage.TEMPORARY_SNAPSHOT.length()), "");
+    return name.equals(Storage.GROWTH_SNAPSHOT)
+        || (SnapshotNames.isValid(clone.key())
+            && cluster
+                .volumes()
+                .get(clone.key())
+                .map(VolumeService::idOf)
+                .equals(Optional.of(clone)));
   }
 
   private void requireDetached(Id id) throws IOException {

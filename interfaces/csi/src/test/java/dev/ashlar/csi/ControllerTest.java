@@ -182,14 +182,21 @@ class ControllerTest {
   @ValueSource(strings = {"raw", "shared"})
   void neitherAnAbandonedCloneNorAScheduleKeepsADeletedVolume(String kind) throws IOException {
     Id id = Id.parse(csi.create("v", Driver.capability(kind), MIB, "")).orElseThrow();
-    new Cluster(fs).storage(id).createSnapshot(id.at("_for-clone"));
+    Id clone = Id.fresh(id.kind(), "abandoned-" + kind, 1);
+    var _ = new Cluster(fs).volumes().putIfAbsent(clone.key(), clone.toString());
+    new Cluster(fs).storage(id).createSnapshot(id.at("_for-" + clone.name()));
+    String ofUser = "_for-release-20270109";
+    new Cluster(fs).storage(id).createSnapshot(id.at(ofUser));
     boolean block = id.kind() == Id.Kind.BLOCK;
     long directory = fs.resolve(block ? "/.volumes" : DirectoryStorage.path(id)).attr().inode();
     fs.snapshots()
         .schedule(new TreeCommand.SetSchedule(directory, block ? id.name() : "", 86_400_000, 1));
     Storage storage = new Cluster(fs).storage(id);
-    Await.until("the first scheduled snapshot", LIMIT, () -> storage.snapshots(id).size() == 2);
+    Await.until("the first scheduled snapshot", LIMIT, () -> storage.snapshots(id).size() == 3);
     csi.delete(id.toString());
+    new Cluster(fs).volumes().remove(clone.key());
+    assertTrue(storage.snapshots(id).containsKey(ofUser));
+    storage.deleteSnapshot(id.at(ofUser));
     assertEquals(List.of(), fs.snapshots().schedules());
     for (String name : storage.snapshots(id).keySet()) {
       assertTrue(name.startsWith("auto"), name);
