@@ -7,7 +7,7 @@ package PVE::Storage::Custom::AshlarPlugin;
 #
 # Several storages, also of different Proxmox clusters, may share a prefix. So each disk is assigned to its storage, as
 # the volume's manager "proxmox:CLUSTER-ID/STORAGE", and no other storage lists or changes it. A disk without a manager
-# belongs to the first storage that uses it.
+# belongs to the first storage that uses it, or that removes it while a guest has it attached.
 #
 # Proxmox tells a plugin of neither a migration nor a failover. So a virtual machine's disk is mapped with --movable:
 # the node that has activated it last takes it with its first write, which fences the others. A container's disk is
@@ -320,7 +320,15 @@ sub alloc_image ($class, $storeid, $scfg, $vmid, $format, $name, $kib, @) {
     return $name;
 }
 
+# An "unused" entry proves nothing, because a rescan makes one for each listed disk with the guest's number.
+my sub is_attached ($storeid, $volname) {
+    my (undef, $name, $owner) = __PACKAGE__->parse_volname($volname);
+    my $entry = qr{^(?!unused)\w+:[ ](?:.*[,=])?\Q$storeid\E:(?:$NAME/)?\Q$name\E(?![^,\n])}m;
+    return any { PVE::Tools::file_get_contents($_) =~ $entry } glob "'$NODES_DIRECTORY'/*/*/$owner.conf";
+}
+
 sub free_image ($class, $storeid, $scfg, $volname, @) {
+    claim($storeid, $scfg, $volname, locked => 1, tolerate => 'missing') if is_attached($storeid, $volname);
     unmap_with_snapshots($storeid, $scfg, $volname);
     my @remove = ('volume', 'rm', volume($scfg, $volname), '--with-snapshots', '--discard', managed($storeid));
     run($scfg, \@remove, tolerate => 'missing', locked => 1);

@@ -37,7 +37,22 @@ public final class VolumeManagers {
       Calls.attempt(
           () -> catalog.fs.setxattr(inode, Catalog.MANAGER, value, true, false), ErrorCode.EXISTS);
     }
-    String present = catalog.attribute(inode, Catalog.MANAGER).orElse(manager);
+    require(name, inode, manager);
+  }
+
+  /** Fails with PERMISSION unless a volume is assigned to this manager. */
+  public void require(VolumeName name, long inode, String manager) throws AshlarException {
+    String present = catalog.attribute(inode, Catalog.MANAGER).orElse("");
+    if (present.isEmpty()) {
+      throw new AshlarException(
+          ErrorCode.PERMISSION,
+          "%s has no manager, so another program may use it. If it belongs to this one, run %s"
+              .formatted(
+                  name.title(),
+                  ShellWords.command(
+                      "ashlar volume assign %s %s",
+                      ShellWords.quote(name.toString()), ShellWords.quote(manager))));
+    }
     if (!present.equals(manager)) {
       throw new AshlarException(
           ErrorCode.PERMISSION,

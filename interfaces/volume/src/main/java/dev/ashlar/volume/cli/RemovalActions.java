@@ -35,7 +35,7 @@ final class RemovalActions {
               "free the space now, with no way back; also for a volume that was removed before"),
           ID,
           VolumeAction.option(
-              "manager", "MANAGER", "fail if the volume is assigned to another program"));
+              "manager", "MANAGER", "fail unless the volume is assigned to this program"));
 
   static final VolumeAction UNDELETE =
       VolumeAction.of(
@@ -76,7 +76,7 @@ final class RemovalActions {
     }
     long identity = volumes.identity(name);
     if (call.has("manager")) {
-      volumes.managers().assign(name, identity, call.invocation().text("manager", ""));
+      volumes.managers().require(name, identity, call.invocation().text("manager", ""));
     }
     if (!call.has("discard")) {
       announce(call, volumes.kept().remove(name, identity, withSnapshots));
