@@ -199,6 +199,11 @@ public final class Volumes {
     attacher.detachByForce(name);
   }
 
+  /** Like {@link #detachByForce(VolumeName)}, but only the volume of this {@link #identity}. */
+  public void detachByForce(VolumeName name, long identity) throws AshlarException {
+    catalog.guard(name, identity).run(() -> attacher.detachByForce(name));
+  }
+
   /**
    * Like {@link #detachByForce(VolumeName)}, and removes a symbolic link that stands for the
    * writer's right to the volume. From feature level 5 on, that is one change, which fails with

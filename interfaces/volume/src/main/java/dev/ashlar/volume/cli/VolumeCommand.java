@@ -5,8 +5,6 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
 import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.internal.LockOptions;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.internal.attachment.Attachments;
 import java.io.IOException;
@@ -230,11 +228,7 @@ public final class VolumeCommand extends CompoundCommand {
       throw new UsageException(
           "A volume is detached when its clients disconnect; to take it from them, add --force");
     }
-    call.volumes().detachByForce(call.volume(0));
-    // Limited credentials cannot see the attachments of Kubernetes.
-    Calls.attempt(
-        new Attachments(call.fs(), call.volumes(), call.volume(0))::detachAll,
-        ErrorCode.PERMISSION);
+    new Attachments(call.fs(), call.volumes(), call.volume(0)).detachByForce();
   }
 
   private static VolumeReport report(VolumeCall call) throws UsageException, IOException {

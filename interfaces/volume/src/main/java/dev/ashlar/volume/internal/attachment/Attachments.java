@@ -158,18 +158,43 @@ public record Attachments(AshlarFileSystem fs, Volumes volumes, VolumeName volum
     } else if (log != null && fs.featureLevel() >= FeatureLevel.CONDITIONAL_DETACH) {
       fs.detach(new Command.Detach(link, attachment.inode, log, List.of()));
     } else {
-      fs.unlink(link.parent(), link.name());
+      fs.guard()
+          .named(link.parent(), link.name(), attachment.inode)
+          .run(() -> fs.unlink(link.parent(), link.name()));
     }
   }
 
+  /** Ends the present attachments. Those that are made meanwhile stay. */
   public void detachAll() throws AshlarException {
-    List<Attachment> page;
-    do {
-      page = some();
-      for (Attachment attachment : page) {
-        detach(attachment);
-      }
-    } while (page.size() == PAGE);
+    for (Attachment attachment : all()) {
+      detach(attachment);
+    }
+  }
+
+  /**
+   * Fences the volume's writer, and ends its present attachments. Fails, and ends none, if another
+   * volume has taken the name meanwhile.
+   */
+  public void detachByForce() throws AshlarException {
+    long identity = volumes.identity(volume);
+    // Limited credentials cannot see the attachments.
+    List<Attachment> present = Calls.orElse(this::all, List.of(), ErrorCode.PERMISSION);
+    volumes.detachByForce(volume, identity);
+    for (Attachment attachment : present) {
+      Calls.attempt(() -> detach(attachment), ErrorCode.PERMISSION);
+    }
+  }
+
+  private List<Attachment> all() throws AshlarException {
+    return read(directory -> {
+      List<String> names = new ArrayList<>();
+      MasterReply.Entries page;
+      do {
+        page = fs.readdir(directory, names.isEmpty() ? "" : names.getLast(), PAGE);
+        page.entries().forEach(entry -> names.add(entry.name()));
+      } while (page.more());
+      return names;
+    });
   }
 
   private void removeEmptyDirectory() throws AshlarException {

@@ -1,0 +1,96 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.replication.internal.DirectoryRecall;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.internal.attachment.Attachments;
+import java.io.IOException;
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Replaces the object of a command between two of its steps. */
+@Tag("extended")
+class PausedCommandsTest extends SyncFixture {
+  /** Runs commands just before the client sends its next request of a type. */
+  private void pauseAt(InterceptedClient client, Class<?> request, Runnable meanwhile) {
+    client.once(
+        request,
+        (_, forward) -> {
+          meanwhile.run();
+          return forward.get();
+        });
+  }
+
+  @Test
+  void snapshotRmLeavesANewSnapshotOfTheSameName() throws IOException {
+    run("mkdir -p REMOTE");
+    run("snapshot create REMOTE@s");
+    long directory = fs.resolve(remote).attr().inode();
+    try (var client = new InterceptedClient(ClientConfig.of(cluster.address()))) {
+      pauseAt(
+          client,
+          TreeCommand.DeleteSnapshot.class,
+          () -> {
+            run("snapshot rm REMOTE@s");
+            run("snapshot create REMOTE@s");
+          });
+      var recall = new DirectoryRecall(client.files(), RealWorld.INSTANCE, directory);
+      assertEquals(
+          ErrorReason.TARGET_CHANGED,
+          assertThrows(AshlarException.class, () -> recall.removeSnapshot("s")).reason());
+    }
+    assertEquals(1, fs.snapshots().list(directory).size());
+  }
+
+  @Test
+  void mvIntoASnapshotIsRefusedAsReadOnly() {
+    sh("touch source/a source/b");
+    run("sync DIR/source :REMOTE");
+    run("snapshot create REMOTE@s");
+    CommandRun result = attempt("mv REMOTE/a REMOTE/.snapshots/s/b");
+    assertEquals(1, result.exit());
+    assertTrue(result.err().contains("read-only"), result::err);
+    run("mv REMOTE/a REMOTE/b");
+    run("mv REMOTE/b REMOTE/c");
+    assertEquals("c\n", run("ls REMOTE"));
+  }
+
+  @Test
+  void forcedDetachLeavesTheAttachmentOfANewVolumeOfTheSameName() throws IOException {
+    VolumeName name = new VolumeName("paused", "");
+    run("volume create paused 1m");
+    Attachments other = attachments(fs, name);
+    try (var client = new InterceptedClient(ClientConfig.of(cluster.address()))) {
+      pauseAt(
+          client,
+          Command.SetXattr.class,
+          () -> {
+            run("volume rename paused earlier");
+            run("volume create paused 1m");
+            assertDoesNotThrow(() -> other.attach("node", Attachments.Access.EXCLUSIVE));
+          });
+      assertThrows(AshlarException.class, attachments(client.files(), name)::detachByForce);
+    }
+    assertTrue(other.of("node").isPresent());
+    other.detachByForce();
+    assertTrue(other.of("node").isEmpty());
+  }
+
+  private static Attachments attachments(AshlarFileSystem files, VolumeName name) {
+    return new Attachments(
+        files, new Volumes(files, RealWorld.INSTANCE, "test", Duration.ofSeconds(30), ""), name);
+  }
+}
