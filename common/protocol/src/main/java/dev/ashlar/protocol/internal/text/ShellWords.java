@@ -24,7 +24,19 @@ public final class ShellWords {
     }
     return word.codePoints().noneMatch(SafeText::isUnprintable)
         ? "'" + word.replace("'", "'\\''") + "'"
-        : "$'" + HexFormat.of().withPrefix("\\x").formatHex(FileNames.toBytes(word)) + "'";
+        : "$'" + inBytes(word) + "'";
+  }
+
+  private static String inBytes(String word) {
+    StringBuilder spelled = new StringBuilder();
+    for (byte b : FileNames.toBytes(word)) {
+      String character = Character.toString(Byte.toUnsignedInt(b));
+      spelled.append(
+          b > 0 && PLAIN.matcher(character).matches()
+              ? character
+              : "\\x" + HexFormat.of().toHexDigits(b));
+    }
+    return spelled.toString();
   }
 
   /**
