@@ -61,8 +61,7 @@ public final class VolumeManagers {
                   name.title(),
                   present,
                   manager,
-                  ShellWords.command(
-                      "ashlar volume unassign %s", ShellWords.quote(name.toString()))));
+                  ShellWords.command("ashlar volume unassign %s", name)));
     }
   }
 

@@ -94,12 +94,11 @@ final class RemovalActions {
 
   /** Scripts that were written for earlier releases expect nothing on standard output. */
   private static void announce(VolumeCall call, KeptVolume kept) {
-    String selection = ShellWords.quote(kept.name()) + " --id " + kept.id();
     call.terminal()
         .err()
         .println(
             "The volume is kept for three days, unless the cluster gets 95 % full; "
-                + ShellWords.command("ashlar volume undelete %s", selection)
+                + ShellWords.command("ashlar volume undelete %s --id %s", kept.name(), kept.id())
                 + " brings it back, and --discard frees its space.");
   }
 
@@ -114,8 +113,7 @@ final class RemovalActions {
               .formatted(
                   target,
                   ShellWords.command(
-                      "ashlar volume undelete %s NEW --id %s",
-                      ShellWords.quote(kept.name()), kept.id())));
+                      "ashlar volume undelete %s NEW --id %s", kept.name(), kept.id())));
     }
     call.volumes().kept().undelete(kept, target);
   }
