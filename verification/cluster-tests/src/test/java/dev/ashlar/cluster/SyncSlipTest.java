@@ -164,6 +164,21 @@ class SyncSlipTest extends SyncFixture {
   }
 
   @Test
+  void directoryWithEntriesOfItsOwnIsNotOpened() throws IOException {
+    sh("mkdir -p {source,private}/sub; touch source/file private/sub/secret");
+    sh("chmod 755 source {source,private}/sub; chmod 700 private");
+    run("sync DIR/private :REMOTE");
+    run("sync DIR/source :REMOTE/open");
+    run("sync :REMOTE/open DIR/private");
+    assertEquals("700\n", sh("stat -c %a private"));
+    for (String options : List.of("", " --delete --exclude secret", " --delete")) {
+      run("sync DIR/source :REMOTE" + options);
+      int mode = fs.resolve(remote).attr().mode() & 0777;
+      assertEquals(options.equals(" --delete") ? 0755 : 0700, mode, options);
+    }
+  }
+
+  @Test
   void scriptCannotDestroyMostOfALocalDirectory() {
     storeDocuments();
     sh("cp -a source expected; cp -r source other; touch -d 2001-01-01 other/documents/*");

@@ -32,6 +32,8 @@ final class Deletions {
   void consider(TargetDirectory parent, Node item) throws IOException {
     if (!parent.isMounted && isCandidate(parent, item) && run.settings.deletes()) {
       add(parent, item);
+    } else if (!run.to.isTemporary(item.name())) {
+      parent.protect();
     }
   }
 

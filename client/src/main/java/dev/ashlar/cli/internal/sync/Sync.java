@@ -7,7 +7,9 @@ import dev.ashlar.cli.transfer.TreeWalk;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.protocol.internal.concurrent.Retry;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply.Entry;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -293,6 +295,25 @@ public final class Sync {
       }
       attributes = settings.attributes(source.attr(), run.to.xattrs(directory.target));
     }
+    Attr present = directory.target.attr();
+    if (Modes.within(attributes.mode(), present.mode()) != attributes.mode()
+        && mayHaveOwnEntries(directory)) {
+      run.progress.warn(
+          directory.target.path()
+              + " stays less open than its source, because it may have entries that the source lacks");
+      int mode = Modes.within(present.mode() & 07777, attributes.mode());
+      attributes =
+          new FileAttributes(
+              mode, FileAttributes.ANY, FileAttributes.ANY, run.to.xattrs(directory.target));
+    }
     run.to.update(directory.target, attributes, source.attr().modifiedNs());
+  }
+
+  /** The mode of such a directory may be all that keeps those entries private. */
+  private boolean mayHaveOwnEntries(TargetDirectory directory) {
+    return !directory.isNew
+        && (directory.isProtected
+            || !directory.files.hasAllEntries()
+            || (deletions.size() > 0 && run.hasFailed()));
   }
 }

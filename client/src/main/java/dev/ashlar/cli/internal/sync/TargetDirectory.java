@@ -38,7 +38,7 @@ final class TargetDirectory {
   /** Whether it is in a mount from which nothing may be deleted. */
   boolean isMounted;
 
-  /** Whether an entry that has to stay keeps it from being deleted. */
+  /** Whether an entry without a source stays below it, so that it is neither deleted nor opened. */
   boolean isProtected;
 
   TargetDirectory(
