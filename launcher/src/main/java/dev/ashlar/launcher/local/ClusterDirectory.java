@@ -4,9 +4,11 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.linux.LocalFiles;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -80,7 +82,10 @@ public record ClusterDirectory(Path root) {
   public Closeable lock() throws IOException {
     FileChannel channel =
         FileChannel.open(
-            root.resolve(".lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+            root.resolve(".lock"),
+            StandardOpenOption.CREATE,
+            StandardOpenOption.READ,
+            StandardOpenOption.WRITE);
     FileLock lock = null;
     try {
       lock = channel.tryLock();
@@ -96,6 +101,32 @@ public record ClusterDirectory(Path root) {
       throw new FailedException(
           "Another 'up' or 'down' is running for " + root + ": wait for it to finish");
     }
+    try {
+      requireOriginal(channel);
+    } catch (IOException e) {
+      try (channel) {
+        throw e;
+      }
+    }
     return channel;
+  }
+
+  /** The lock file records its own device and inode, which a copy of it does not have. */
+  private void requireOriginal(FileChannel lock) throws IOException {
+    String identity =
+        Files.getAttribute(root.resolve(".lock"), "unix:dev")
+            + " "
+            + Files.getAttribute(root.resolve(".lock"), "unix:ino");
+    ByteBuffer own = StandardCharsets.UTF_8.encode(identity);
+    ByteBuffer stored = ByteBuffer.allocate(64);
+    boolean isCopy = lock.read(stored, 0) > 0 && !stored.flip().equals(own);
+    if (isCopy && !Processes.running(this).isEmpty()) {
+      throw new FailedException(
+          root
+              + " is a copy of the directory of a cluster that still runs: stop that cluster first, with its own --dir");
+    }
+    if (isCopy || lock.size() == 0) {
+      lock.truncate(0).write(own, 0);
+    }
   }
 }
