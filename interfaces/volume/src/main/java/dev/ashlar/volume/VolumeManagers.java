@@ -48,10 +48,7 @@ public final class VolumeManagers {
           ErrorCode.PERMISSION,
           "%s has no manager, so another program may use it. If it belongs to this one, run %s"
               .formatted(
-                  name.title(),
-                  ShellWords.command(
-                      "ashlar volume assign %s %s",
-                      ShellWords.quote(name.toString()), ShellWords.quote(manager))));
+                  name.title(), ShellWords.command("ashlar volume assign %s %s", name, manager)));
     }
     if (!present.equals(manager)) {
       throw new AshlarException(
