@@ -55,7 +55,7 @@ public final class SnapshotDiff {
       AshlarFileSystem fs, long from, long to, Snapshots.Visitor<Item> visitor) throws IOException {
     SnapshotDiff diff = new SnapshotDiff(fs, from, to, visitor);
     TreeDifferences differences = new TreeDifferences(fs, from, to);
-    differences.entries(diff::entry);
+    differences.entries(diff.inOld, diff.inNew, diff::entry);
     differences.objects(diff::inode);
   }
 

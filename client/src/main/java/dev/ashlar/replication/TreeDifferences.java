@@ -76,10 +76,33 @@ final class TreeDifferences {
       Locator locator,
       Snapshots.Visitor<Difference> visitor)
       throws IOException {
+    pages(page -> prefetch(page, side, locator), visitor);
+  }
+
+  /** The same for both sides: each locator looks up the entries of the other state. */
+  void entries(Locator inOld, Locator inNew, Snapshots.Visitor<Difference> visitor)
+      throws IOException {
+    pages(
+        page -> {
+          prefetch(page, Difference::before, inNew);
+          prefetch(page, Difference::after, inOld);
+        },
+        visitor);
+  }
+
+  private static void prefetch(
+      List<Difference> page, Function<Difference, @Nullable Attr> side, Locator locator)
+      throws IOException {
+    locator.prefetch(page.stream().flatMap(entry -> Stream.ofNullable(side.apply(entry))));
+  }
+
+  private void pages(
+      Snapshots.Visitor<List<Difference>> prepare, Snapshots.Visitor<Difference> visitor)
+      throws IOException {
     List<Difference> page = new ArrayList<>();
     OrderedTasks.Step flush =
         () -> {
-          locator.prefetch(page.stream().flatMap(entry -> Stream.ofNullable(side.apply(entry))));
+          prepare.visit(page);
           for (Difference entry : page) {
             visitor.visit(entry);
           }
