@@ -113,6 +113,15 @@ public record Acl(List<Acl.Entry> entries) {
         .sum();
   }
 
+  /** This list for a file with another group, which gets no more than all other users. */
+  public Acl forOtherGroup() {
+    int others = mode() & 7;
+    return new Acl(
+        entries.stream()
+            .map(e -> e.tag == OWNING_GROUP ? new Entry(e.tag, e.permissions & others, e.id) : e)
+            .toList());
+  }
+
   /** This list after a chmod. */
   public Acl withMode(int mode) {
     return new Acl(

@@ -42,6 +42,7 @@ import dev.ashlar.master.state.AppliedChanges;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.table.LossRow;
+import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.Caller;
@@ -363,10 +364,16 @@ public final class Leader {
 
   /**
    * Whether safety snapshots have to give way: the disks are nearly full, or a rebuild finds no
-   * space.
+   * space and they keep a hundredth of the capacity. Less would not let it finish.
+   *
+   * @param moreBytes those that a new one would keep
    */
-  public boolean isShortOfSpace(Topology topology) {
-    return new SpacePressure(topology, liveness()).isShort() || healing.waitsForSpace();
+  public boolean isShortOfSpace(Topology topology, long moreBytes) {
+    return new SpacePressure(topology, liveness()).isShort()
+        || (healing.waitsForSpace()
+            && moreBytes
+                > topology.space(liveness()).usableBytes() / 100
+                    - metadata.read(SafetySnapshots::heldBytes));
   }
 
   HealingService healing() {

@@ -95,7 +95,7 @@ record LeaderDuties(
         () -> {
           housekeeping.run(topology, leader.liveness().snapshot());
           leader.credentials().run();
-          safetySnapshots.run(() -> leader.isShortOfSpace(topology));
+          safetySnapshots.run(() -> leader.isShortOfSpace(topology, 0));
           long[] parts =
               metadata.read(t ->
                   Parts.abandoned(t, leader.clock().trustedMs(), () -> isShortOfSpace(topology)));

@@ -93,7 +93,9 @@ public final class SafetySnapshotExpiry {
         rows.stream().filter(row -> !usedNs.containsKey(row.id())).toList();
     if (wanted
         ? sinceNs >= SHORT_PAUSE_NS
-        : sinceNs >= PAUSE_NS && !unused.isEmpty() && shortOfSpace.getAsBoolean()) {
+        : sinceNs >= PAUSE_NS
+            && metadata.read(t -> heldBytes(t, unused)) > 0
+            && shortOfSpace.getAsBoolean()) {
       disksWanted = false;
       ssdsWanted = false;
       gaveWayNs = metadata.world().nanoTime();

@@ -41,17 +41,19 @@ record CommandPreparer(
       BackupGuard backups = BackupGuard.of(request, metadata);
       command = backups == null ? command : backups.permit(submit);
     }
-    if (command instanceof TreeCommand.CreateSafetySnapshot
+    if (command instanceof TreeCommand.CreateSafetySnapshot m
         && !Authorizer.isDecided(submit, metadata)) {
-      requireRoomForSafetySnapshot();
+      requireRoomForSafetySnapshot(m.lostBytes());
     }
     return withFreshChunks(withLockRules(command, restricted != null), restricted != null);
   }
 
   /** One that would give way at once must not be promised. */
-  private void requireRoomForSafetySnapshot() {
-    if (leader.isShortOfSpace(metadata.topology())) {
-      throw new Refusal(ErrorCode.TOO_LARGE, "The cluster is too full to keep deleted data");
+  private void requireRoomForSafetySnapshot(long bytes) {
+    if (leader.isShortOfSpace(metadata.topology(), bytes)) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "The cluster is too full to keep deleted data, or a rebuild needs the space; see 'ashlar health'");
     }
   }
 

@@ -71,7 +71,11 @@ class SafetySnapshotExpiryTest {
   }
 
   @Test
-  void oldestGivesWayToAShortage() {
+  void oldestGivesWayToAShortageOnceItKeepsData() throws AshlarException {
+    expiry.run(() -> true);
+    assertEquals(3, left().size());
+    retain(0, 100);
+    retain(1, 100);
     expiry.run(() -> true);
     assertEquals(List.of("second", "third"), left());
     assertEquals(List.of("Removed the safety snapshot /@first, because space is short"), events);
@@ -97,6 +101,7 @@ class SafetySnapshotExpiryTest {
   @Test
   void snapshotOfAnInterruptedRestoreOutlastsAShortage() throws AshlarException {
     retain(0, 100 << 20);
+    retain(1, 1);
     long lease = ((PosixReply.Granted) submit(new PosixCommand.OpenClientLease())).token();
     submit(new TreeCommand.HoldSnapshotForSend(Attr.ROOT, "first", lease));
     expiry.run(() -> false);

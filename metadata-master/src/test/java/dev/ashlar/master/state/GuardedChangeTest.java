@@ -97,6 +97,7 @@ class GuardedChangeTest {
 
   /** Also pins the names of kept volumes. -Dashlar.record=FILE records the log. */
   @Test
+  @SuppressWarnings("JUnitMethodInvoked") // the log records the commands of the other tests
   void recordedLogReplays() throws Exception {
     String file = System.getProperty("ashlar.record");
     if (file == null) {

@@ -2,8 +2,11 @@ package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
@@ -37,11 +40,22 @@ public record SyncSettings(
 
   /** What the copy of a source gets. */
   FileAttributes attributes(Attr source, Map<String, byte[]> xattrs) {
+    boolean keepsGroup = groups.test(source.gid());
+    int mode = source.mode() & (source.isDirectory() ? modeMask | Attrs.SET_GID : modeMask);
+    Map<String, byte[]> given = new TreeMap<>(xattrs);
+    if (!keepsGroup) { // the group of the copy must not inherit the rights of another
+      Acl acl = Acl.parse(xattrs.get(Acl.ACCESS));
+      if (acl != null) {
+        given.put(Acl.ACCESS, acl.forOtherGroup().toBytes());
+      } else {
+        mode = (mode & ~0777) | Acl.of(mode).forOtherGroup().mode();
+      }
+    }
     return new FileAttributes(
-        source.mode() & modeMask,
+        mode,
         owners ? source.uid() : FileAttributes.ANY,
-        groups.test(source.gid()) ? source.gid() : FileAttributes.ANY,
-        xattrs);
+        keepsGroup ? source.gid() : FileAttributes.ANY,
+        given);
   }
 
   /** Listings have no extended attributes, but a change of those sets the change time. */

@@ -68,7 +68,10 @@ enum ImageFormat {
   }
 
   final Kind kind;
+
+  @SuppressWarnings("ImmutableEnumChecker") // it is unmodifiable
   private final List<String> extensions;
+
   private final Pattern signature;
 
   /**

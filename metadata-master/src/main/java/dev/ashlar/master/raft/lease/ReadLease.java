@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * Decides when a leader may answer a read from its own store. A majority, which may include the
@@ -127,8 +128,7 @@ public final class ReadLease {
     Predicate<String> bound =
         member ->
             leaderTerm == term
-                && promises.get(member) instanceof Promise p
-                && p.runs(nowNs, wallNs);
+                && Stream.ofNullable(promises.get(member)).anyMatch(p -> p.runs(nowNs, wallNs));
     if (hasMajority(memberships, bound)) {
       return CompletableFuture.completedFuture(null);
     }

@@ -54,6 +54,11 @@ public record SafetySnapshots(Changes c) {
     return t.level() < FeatureLevel.SAFETY_SNAPSHOTS ? List.of() : t.rows(Row.class, prefix);
   }
 
+  /** The data that only safety snapshots keep, as far as it has been counted. */
+  public static long heldBytes(Tables t) {
+    return all(t).stream().mapToLong(row -> snapshot(t, row).heldBytes()).sum();
+  }
+
   public static boolean includes(Tables t, SnapshotRow snapshot) {
     return t.level() >= FeatureLevel.SAFETY_SNAPSHOTS && t.bytes(key(snapshot)) != null;
   }
