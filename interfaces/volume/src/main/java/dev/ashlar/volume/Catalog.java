@@ -11,6 +11,7 @@ import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.OutgrownPolicies;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.text.ShellWords;
@@ -385,7 +386,7 @@ final class Catalog {
 
   /** Gives a log that replaces another the attributes that belong to the volume. */
   void passOn(long old, long successor) throws AshlarException {
-    for (String name : List.of(ORIGIN, MANAGER, RENAMED_FROM)) {
+    for (String name : List.of(ORIGIN, MANAGER, RENAMED_FROM, OutgrownPolicies.CHOSEN_XATTR)) {
       Optional<String> value = attribute(old, name);
       if (value.isPresent()) {
         setAttribute(successor, name, value.get());

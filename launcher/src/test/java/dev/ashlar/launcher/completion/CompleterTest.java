@@ -34,7 +34,7 @@ class CompleterTest {
         "vol | volume",
         "help replication sw | switch",
         "--cluster h:1 volume snapshot cr | create crNEW_VOLUME_SNAPSHOT",
-        "'s3 bucket ' | create list",
+        "'s3 bucket ' | create close list",
         "volume create v --p | --policy",
         "volume list --for | ''",
         "'volume create ' | ''",

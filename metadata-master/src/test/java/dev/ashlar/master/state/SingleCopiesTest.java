@@ -173,7 +173,7 @@ final class SingleCopiesTest {
     scan = new SingleCopies(4);
     assertEquals("", remedy());
     for (int i = 0; i < 3; i++) {
-      assertTrue(remedy().contains("policy set -r PATH mirror-3"), remedy());
+      assertTrue(remedy().contains("policy set -r '/$(last)' mirror-3"), remedy());
     }
   }
 }

@@ -60,6 +60,7 @@ public final class S3Command extends CompoundCommand {
         "ashlar s3 bucket create photos",
         "ashlar s3 key create backup --bucket photos",
         "ashlar s3 bucket list",
+        "ashlar s3 bucket close photos",
         "ashlar s3 key list",
         "ashlar s3 key rm backup");
     this.http = http;

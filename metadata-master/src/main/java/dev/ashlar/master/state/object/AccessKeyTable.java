@@ -106,7 +106,8 @@ public final class AccessKeyTable {
   /** For gateways that know no limits. */
   public static ObjectReply.Verified verify(Tables t, ObjectRequest.Verify m) {
     ObjectReply.Authenticated result = authenticate(t, m);
-    if (!result.limits().equals(KeyLimits.NONE)) {
+    // The gateways that ask in this way know no object lock, and so bypass nothing.
+    if (!result.limits().equals(new KeyLimits("", false, 0, "", result.limits().noBypass()))) {
       throw new Refusal(ErrorCode.NOT_FOUND, "This key has limits, and needs a newer gateway");
     }
     return result.signer();
