@@ -46,7 +46,7 @@ record RemovalSafeguard(Invocation in, AshlarFileSystem fs, VolumeGuard guard, P
         return;
       }
       if (takesSnapshots
-          && !Paths.name(path).equals("..")
+          && !List.of(".", "..").contains(Paths.name(operand.replaceAll("/+$", "")))
           && !SnapshotIds.isFrozen(found.attr().inode())
           && (in.has("r") || !found.attr().isDirectory())) {
         parents

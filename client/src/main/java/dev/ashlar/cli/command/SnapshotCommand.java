@@ -35,6 +35,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.apache.commons.cli.Option;
@@ -190,10 +191,17 @@ public final class SnapshotCommand extends ActionCommand {
   }
 
   private static void remove(Invocation in) throws UsageException, IOException {
-    onSnapshot(
-        in,
-        (fs, directory, name) ->
-            new DirectoryRecall(fs, RealWorld.INSTANCE, directory).removeSnapshot(name));
+    SnapshotOperand snapshot = SnapshotOperand.parse(in.operands().getFirst());
+    try (Connection connection = Connection.open(in)) {
+      AshlarFileSystem fs = connection.fs();
+      Optional<TreeReply.Snapshot> outliving = snapshot.ofRemovedDirectory(fs);
+      if (outliving.isPresent()) {
+        fs.snapshots().delete(outliving.get());
+      } else {
+        new DirectoryRecall(fs, RealWorld.INSTANCE, SnapshotOperand.directory(fs, snapshot.path()))
+            .removeSnapshot(snapshot.name());
+      }
+    }
   }
 
   private static void list(Invocation in) throws UsageException, IOException {
@@ -298,8 +306,11 @@ public final class SnapshotCommand extends ActionCommand {
           };
       Credentials credentials = fs.credentials();
       Caller user = credentials == null ? null : Caller.of(credentials.identity());
-      if (user != null && user.uid() != 0) {
-        new UserRestore(in, fs, user, snapshot.get(fs)).run(part, onSafety);
+      Caller limited = user != null && user.uid() != 0 ? user : null;
+      Optional<TreeReply.Snapshot> outliving = snapshot.ofRemovedDirectory(fs);
+      if (limited != null || outliving.isPresent()) {
+        new UserRestore(in, fs, limited, outliving.isPresent() ? outliving.get() : snapshot.get(fs))
+            .run(part, onSafety);
       } else {
         Restorer.restore(
             fs,

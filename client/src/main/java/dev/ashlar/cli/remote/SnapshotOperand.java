@@ -7,8 +7,10 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply;
+import java.util.Optional;
 
 /** The operand {@code DIR@NAME}. */
 public record SnapshotOperand(String path, String name) {
@@ -54,6 +56,21 @@ public record SnapshotOperand(String path, String name) {
       throw new AshlarException(ErrorCode.NOT_DIRECTORY, path + " is not a directory");
     }
     return attr.inode();
+  }
+
+  /** The safety snapshot of this name whose directory had this path, but was removed. */
+  public Optional<TreeReply.Snapshot> ofRemovedDirectory(AshlarFileSystem fs)
+      throws AshlarException {
+    Attr present = Calls.orNull(() -> fs.resolve(path).attr(), ErrorCode.NOT_FOUND);
+    if (present != null
+        && present.isDirectory()
+        && Calls.attempt(() -> get(fs), ErrorCode.NOT_FOUND)) {
+      return Optional.empty();
+    }
+    return fs.snapshots().safetySnapshots(0).stream()
+        .map(TreeReply.SafetySnapshot::snapshot)
+        .filter(snapshot -> snapshot.path().equals(path) && snapshot.name().equals(name))
+        .findFirst();
   }
 
   public TreeReply.Snapshot get(AshlarFileSystem fs) throws AshlarException {

@@ -122,8 +122,8 @@ sealed class ClusterSyncTree implements SyncTree permits UserRestore.Tree {
   }
 
   @Override
-  public void makeWritable(Node directory) throws IOException {
-    files.setattr(directory.attr().inode(), AttrChange.NONE.mode(directory.attr().mode() | 0700));
+  public void makeWritable(Node directory, int mode) throws IOException {
+    files.setattr(directory.attr().inode(), AttrChange.NONE.mode(mode | 0700));
   }
 
   final Place claim(Node parent, String name, @Nullable Attr old) throws IOException {

@@ -138,8 +138,14 @@ final class LocalSyncTree implements SyncTree {
   }
 
   @Override
-  public void makeWritable(Node directory) throws IOException {
+  public void makeWritable(Node directory, int mode) throws IOException {
     get.prepareDirectory(path(directory));
+    if (mode != (directory.attr().mode() & 07777)) {
+      var attributes =
+          new FileAttributes(
+              mode | 0700, FileAttributes.ANY, FileAttributes.ANY, xattrs(directory));
+      get.apply(path(directory), attributes);
+    }
   }
 
   @Override

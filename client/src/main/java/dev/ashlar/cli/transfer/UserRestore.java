@@ -20,9 +20,11 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
 import dev.ashlar.replication.internal.Subtrees;
@@ -35,8 +37,14 @@ import org.jspecify.annotations.Nullable;
  * Restores a snapshot for credentials with a uid. The masters list no differences for them, because
  * those would name the files of others. So this is a {@link Sync} from the snapshot, which clones
  * the files with the user's own permissions. The user owns everything that comes back.
+ *
+ * <p>It also restores a snapshot that has outlived its directory, into the one that has the path
+ * now.
+ *
+ * @param user null for credentials without a uid, which restore the owners too
  */
-public record UserRestore(Invocation in, AshlarFileSystem fs, Caller user, Snapshot snapshot) {
+public record UserRestore(
+    Invocation in, AshlarFileSystem fs, @Nullable Caller user, Snapshot snapshot) {
   private static final int PARALLEL = 64;
 
   /** Serves as both sides of the sync. */
@@ -76,14 +84,21 @@ public record UserRestore(Invocation in, AshlarFileSystem fs, Caller user, Snaps
    * @param onSafety receives the snapshot of the present state before anything is changed
    */
   public void run(List<String> path, Consumer<Snapshot> onSafety) throws IOException {
+    Attr top = Calls.orNull(() -> fs.resolve(snapshot.path()).attr(), ErrorCode.NOT_FOUND);
+    if (top == null || !top.isDirectory()) {
+      throw new FailedException(snapshot.path() + " was removed: restore or create it first");
+    }
     try (Progress progress = Progress.start("restore", in.terminal());
-        Snapshots.Hold _ = fs.snapshots().holdWhileOpen(snapshot.directory(), snapshot.name())) {
+        Snapshots.Hold _ =
+            top.inode() == snapshot.directory()
+                ? fs.snapshots().holdWhileOpen(snapshot.directory(), snapshot.name())
+                : () -> {}) {
       Tasks tasks = new Tasks(PARALLEL, sentence -> progress.say("ashlar snapshot: " + sentence));
       Tree tree = new Tree(new ClusterFiles(fs), tasks, progress);
       String frozenPath =
           Subtrees.child(snapshot.path(), SnapshotIds.DIRECTORY + "/" + snapshot.name());
       Node source = new Node(0, "", frozenPath, fs.snapshots().originalAttr(snapshot.root()));
-      Node parent = new Node(0, "", snapshot.path(), fs.getattr(snapshot.directory()));
+      Node parent = new Node(0, "", snapshot.path(), top);
       Node old = parent;
       for (String name : path) {
         if (old == null || !old.attr().isDirectory()) {
@@ -113,9 +128,9 @@ public record UserRestore(Invocation in, AshlarFileSystem fs, Caller user, Snaps
               false,
               false,
               false,
-              false,
-              user::isMember,
-              01777,
+              user == null,
+              gid -> user == null || user.isMember(gid),
+              user == null ? 07777 : 01777,
               new Filter(),
               FileList.EVERYTHING,
               _ -> false,

@@ -7,6 +7,7 @@ import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.SafetyLimits;
 import dev.ashlar.master.state.tree.SafetySnapshots;
+import dev.ashlar.master.state.tree.SnapshotCommands;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -73,10 +74,13 @@ public final class SafetySnapshotExpiry {
     return metadata.read(t ->
         SafetySnapshots.all(t).stream()
             .filter(row -> SafetySnapshots.isRemovable(t, row))
-            .filter(row ->
-                !onSsds
-                    || Inodes.policyFor(t, SafetySnapshots.snapshot(t, row).directory(), "").ssd())
+            .filter(
+                row -> !onSsds || mayHaveSsdData(t, SafetySnapshots.snapshot(t, row).directory()))
             .toList());
+  }
+
+  private static boolean mayHaveSsdData(Tables t, long directory) {
+    return t.inode(directory) == null || Inodes.policyFor(t, directory, "").ssd();
   }
 
   void run(BooleanSupplier shortOfSpace) {
@@ -147,7 +151,7 @@ public final class SafetySnapshotExpiry {
 
   private static Optional<String> name(Tables t, SafetySnapshots.Row row) {
     return Optional.ofNullable(SnapshotRow.byId(t, row.id()))
-        .map(snapshot -> Inodes.path(t, snapshot.directory()) + "@" + snapshot.name());
+        .map(snapshot -> SnapshotCommands.describe(t, snapshot).path() + "@" + snapshot.name());
   }
 
   private void drop(List<SafetySnapshots.Row> rows) {

@@ -151,7 +151,9 @@ public final class TreeQueries {
     for (SafetySnapshots.Row row :
         directory == 0 ? SafetySnapshots.all(t) : SafetySnapshots.of(t, directory)) {
       SnapshotRow snapshot = SafetySnapshots.snapshot(t, row);
-      if (row.id() > after && mayRead(snapshot.directory())) {
+      if (row.id() > after
+          && mayRead(
+              t.inode(snapshot.directory()) == null ? snapshot.root() : snapshot.directory())) {
         shown.add(
             new TreeReply.SafetySnapshot(SnapshotCommands.describe(t, snapshot), row.expiresMs()));
         characters += shown.getLast().snapshot().path().length();

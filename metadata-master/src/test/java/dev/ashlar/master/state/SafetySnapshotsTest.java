@@ -293,4 +293,26 @@ class SafetySnapshotsTest {
                 RecordCodec.encodeTagged(
                     new ContentLogCommand.DropSafetySnapshots(new long[] {1, 2})))));
   }
+
+  @Test
+  void oneOutlivesItsDirectoryBelowANewerOneAndStaysPrivate() {
+    long shared = sharedDirectory();
+    long file = w.touch(shared, "secret");
+    var page =
+        (TreeReply.SnapshotPage)
+            as(ALICE, new TreeCommand.CreateSafetySnapshot(shared, "s", 1, 0, 1, 1));
+    long id = page.snapshots().getFirst().id();
+    done(w.ask(new Command.Unlink(shared, "secret")));
+    var _ = take(home, "above");
+    done(w.ask(new Command.Rmdir(home, "shared")));
+    w.settle();
+
+    long frozen = SnapshotIds.of(SnapshotIds.slot(page.snapshots().getFirst().root()), file);
+    assertTrue(mayRead(ALICE, frozen));
+    assertTrue(mayRead(new Caller("alice", 1000, 100, "/home", ""), frozen));
+    assertFalse(mayRead(BOB, frozen) || mayRead(new Caller("other", 0, 0, "/srv", ""), frozen));
+    var _ = w.apply(new ContentLogCommand.DropSafetySnapshots(new long[] {id}));
+    w.settle();
+    assertFalse(exists(id));
+  }
 }

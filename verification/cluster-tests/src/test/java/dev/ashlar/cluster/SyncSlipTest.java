@@ -12,7 +12,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -128,8 +130,8 @@ class SyncSlipTest extends SyncFixture {
     assertEquals(List.of(), fs.snapshots().list(fs.resolve(remote + "/documents").attr().inode()));
     run("sync DIR/photos :REMOTE --delete");
     assertEquals(1, safetySnapshots());
-    run("rm -r REMOTE");
-    assertFalse(run("snapshot list").contains(remote));
+    run("rm -r --no-snapshot REMOTE");
+    assertFalse(run("snapshot list").contains(remote + "@"));
   }
 
   @Test
@@ -202,6 +204,37 @@ class SyncSlipTest extends SyncFixture {
     run("sync DIR/photos :REMOTE/photos");
     run("sync :REMOTE/photos DIR/source"); // an ordinary update
     assertSameTrees("photos", "source");
+  }
+
+  @Test
+  void privateDirectoryIsClosedBeforeItGetsFiles() throws IOException {
+    run("sync DIR/source :REMOTE");
+    sh("echo secret >source/file; chmod 700 source");
+    Set<String> earlier = ConcurrentHashMap.newKeySet();
+    Set<String> beforeCommit = ConcurrentHashMap.newKeySet();
+    afterOperation =
+        operation -> {
+          earlier.add(operation);
+          if (operation.equals("CommitFiles") && beforeCommit.isEmpty()) {
+            beforeCommit.addAll(earlier);
+          }
+        };
+    run("sync DIR/source :REMOTE");
+    afterOperation = _ -> {};
+    assertTrue(beforeCommit.contains("SetAttr"), beforeCommit::toString);
+  }
+
+  @Test
+  void twoSlipsInARowAreBothUndone() throws IOException {
+    storeDocuments();
+    String first = run("rm -r REMOTE/documents");
+    String second = run("rm -r REMOTE");
+    run("fsck");
+    assertTrue(run("snapshot list").contains(remote + "@before-rm-"));
+    restore(second);
+    undo(first);
+    run(first.replaceFirst("(?s).*snapshot restore (\\S+).*", "snapshot rm $1"));
+    assertFalse(run("snapshot list").contains(remote + "@before-rm-"));
   }
 
   @Test

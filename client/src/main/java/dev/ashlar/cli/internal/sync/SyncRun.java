@@ -7,6 +7,7 @@ import dev.ashlar.cli.transfer.Tasks;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -108,8 +109,15 @@ public final class SyncRun {
     markChanged(directory);
     if (!directory.isWritable && !settings.dryRun()) {
       directory.isWritable = true;
-      if ((directory.target.attr().mode() & 0700) != 0700) {
-        to.makeWritable(directory.target);
+      // A directory that is to become private must be so before it gets files.
+      int present = directory.target.attr().mode() & 07777;
+      Node source = directory.source;
+      int mode =
+          source == null || !settings.copies()
+              ? present
+              : Modes.within(present, source.attr().mode());
+      if ((mode | 0700) != present) {
+        to.makeWritable(directory.target, mode);
       }
     }
   }

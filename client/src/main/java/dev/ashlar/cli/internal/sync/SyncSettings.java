@@ -3,6 +3,7 @@ package dev.ashlar.cli.internal.sync;
 import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.protocol.Acl;
+import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import java.util.Map;
@@ -48,7 +49,7 @@ public record SyncSettings(
       if (acl != null) {
         given.put(Acl.ACCESS, acl.forOtherGroup().toBytes());
       } else {
-        mode = (mode & ~0777) | Acl.of(mode).forOtherGroup().mode();
+        mode = Modes.withoutGroup(mode);
       }
     }
     return new FileAttributes(

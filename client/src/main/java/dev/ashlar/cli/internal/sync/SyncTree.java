@@ -64,8 +64,8 @@ public interface SyncTree {
   /** Creates a directory that only its owner can enter. */
   Node mkdir(Node parent, String name) throws IOException;
 
-  /** Lets the owner change the entries of a directory. */
-  void makeWritable(Node directory) throws IOException;
+  /** Lets the owner change the entries of a directory, and gives the others this mode. */
+  void makeWritable(Node directory, int mode) throws IOException;
 
   /** Creates or replaces an entry with a file or symbolic link of the other tree. Thread-safe. */
   void copy(Node source, Node parent, String name, @Nullable Node old, FileAttributes attributes)

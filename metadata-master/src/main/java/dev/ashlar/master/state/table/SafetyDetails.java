@@ -15,10 +15,26 @@ import org.jspecify.annotations.Nullable;
  * @param lostBytes the length of the files that its command was about to delete or replace
  * @param omitsVolumes whether the snapshot lacks the directory of the volumes, whose overwritten
  *     blocks it would otherwise keep
+ * @param formerPath empty while the snapshot's directory exists; then the path that it had last
  */
 public record SafetyDetails(
-    int uid, String taker, long deletedEntries, long lostBytes, boolean omitsVolumes) {
-  private static final SafetyDetails OF_LEVEL_7 = new SafetyDetails(0, "", 0, 0, false);
+    int uid,
+    String taker,
+    long deletedEntries,
+    long lostBytes,
+    boolean omitsVolumes,
+    String formerPath) {
+  private static final SafetyDetails OF_LEVEL_7 = new SafetyDetails(0, "", 0, 0, false, "");
+
+  public SafetyDetails withFormerPath(String path) {
+    return new SafetyDetails(uid, taker, deletedEntries, lostBytes, omitsVolumes, path);
+  }
+
+  /** Returns null unless the snapshot has outlived its directory. */
+  public static @Nullable String formerPath(Tables t, SnapshotRow snapshot) {
+    SafetyDetails details = t.inode(snapshot.directory()) == null ? of(t, snapshot) : null;
+    return details == null ? null : details.formerPath;
+  }
 
   public static byte[] key(long snapshot) {
     return Table.SAFETY_DETAILS.key(snapshot);

@@ -110,8 +110,13 @@ final class SnapshotView implements ReadTxn {
     if (ids.isEmpty()) {
       return null;
     }
-    Attr owner = Inodes.existing(t, directory).attr();
-    long createdNs = Objects.requireNonNull(SnapshotRow.byId(t, ids.getFirst())).createdNs();
+    SnapshotRow newest = Objects.requireNonNull(SnapshotRow.byId(t, ids.getFirst()));
+    String formerPath = SafetyDetails.formerPath(t, newest);
+    // The snapshots of a removed directory keep their paths, for the limits of credentials.
+    long parent = formerPath == null ? directory : Attr.ROOT;
+    String name = (formerPath == null ? "" : formerPath.substring(1) + "/") + SnapshotIds.DIRECTORY;
+    Attr owner = Inodes.existing(t, parent).attr();
+    long createdNs = newest.createdNs();
     Attr attr =
         Attrs.fresh(
             Keys.number(key, 0),
@@ -123,7 +128,7 @@ final class SnapshotView implements ReadTxn {
             ids.size(),
             "",
             createdNs);
-    return Encoding.encode(new InodeRow(attr, directory, SnapshotIds.DIRECTORY, ""));
+    return Encoding.encode(new InodeRow(attr, parent, name, ""));
   }
 
   private @Nullable InodeRow inode(Frozen frozen, long inode) {

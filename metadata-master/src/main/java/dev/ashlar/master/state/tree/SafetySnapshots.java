@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.tree;
 
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
@@ -8,6 +9,7 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.SafetyDetails;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
@@ -25,14 +27,16 @@ import java.util.Objects;
 
 /**
  * The snapshots that let a user undo a deletion. They must never be in the way: they count against
- * no limit of the others, {@link TreeRequest.ListSnapshots} leaves them out, and they go with their
- * directory. The leader removes them when they are old or their space is needed. A lock or a named
- * hold turns one into an ordinary snapshot.
+ * no limit of the others, {@link TreeRequest.ListSnapshots} leaves them out, and they keep no
+ * directory from being removed. The leader removes them when they are old or their space is needed.
+ * A lock or a named hold turns one into an ordinary snapshot.
  */
 public record SafetySnapshots(Changes c) {
   public static final int MAX_PER_DIRECTORY = 256;
   private static final int MAX_PER_DIRECTORY_AT_LEVEL_7 = 8;
   public static final int MAX_IN_ALL = 1_024;
+  private static final int MAX_LEVELS_ABOVE = 64;
+  private static final int MAX_FORMER_PATH = 1_024;
   private static final Duration LIFETIME = Duration.ofDays(7);
 
   /** The value of SAFETY_SNAPSHOTS. */
@@ -124,7 +128,8 @@ public record SafetySnapshots(Changes c) {
               taker,
               m.deletedEntries(),
               m.lostBytes(),
-              m.directory() == Attr.ROOT));
+              m.directory() == Attr.ROOT,
+              ""));
       drop(displaced);
     }
     return reply;
@@ -188,9 +193,38 @@ public record SafetySnapshots(Changes c) {
     }
   }
 
-  /** Call it before a directory is removed. */
+  /**
+   * Call it before a directory is removed. If a newer snapshot above lets that be undone, those of
+   * the directory stay, because only they have what was deleted earlier.
+   */
   public void dropAll(long directory) {
-    of(c, directory).forEach(row -> new SnapshotCommands(c).delete(snapshot(c, row)));
+    List<Row> rows = of(c, directory);
+    long above =
+        rows.isEmpty() || !c.has(FeatureLevel.PRIVATE_SAFETY_SNAPSHOTS)
+            ? 0
+            : newestAbove(directory);
+    String path = above == 0 ? "" : Inodes.path(c, directory);
+    for (Row row : rows) {
+      SnapshotRow snapshot = snapshot(c, row);
+      if (row.id < above && path.length() <= MAX_FORMER_PATH) {
+        c.put(
+            SafetyDetails.key(row.id),
+            Objects.requireNonNull(SafetyDetails.of(c, snapshot)).withFormerPath(path));
+      } else {
+        new SnapshotCommands(c).delete(snapshot);
+      }
+    }
+  }
+
+  /** The id of the newest safety snapshot of the directories above, or 0. */
+  private long newestAbove(long directory) {
+    long newest = 0;
+    long at = UsageLedger.parent(c, directory);
+    for (int levels = 0; at != 0 && levels < MAX_LEVELS_ABOVE; levels++) {
+      newest = of(c, at).stream().mapToLong(Row::id).reduce(newest, Math::max);
+      at = UsageLedger.parent(c, at);
+    }
+    return newest;
   }
 
   /** Makes a safety snapshot an ordinary one, within their limits. Ignores any other target. */

@@ -26,6 +26,7 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.List;
+import java.util.Objects;
 
 /** Creates and deletes directory snapshots. */
 public record SnapshotCommands(Changes c) {
@@ -198,7 +199,8 @@ public record SnapshotCommands(Changes c) {
     return new TreeReply.Snapshot(
         row.id(),
         row.directory(),
-        Inodes.path(t, row.directory()),
+        Objects.requireNonNullElseGet(
+            SafetyDetails.formerPath(t, row), () -> Inodes.path(t, row.directory())),
         row.name(),
         row.root(),
         row.guid(),
