@@ -259,10 +259,10 @@ public final class ObjectVersions {
     run(new ObjectCommand.SetLegalHold(inode, on));
   }
 
-  /** See {@link ObjectCommand.RetainByDefault}. Below feature level 8 it does nothing. */
-  public void retainByDefault(long inode) throws AshlarException {
+  /** See {@link ObjectCommand.SettleRestored}. Below feature level 8 it does nothing. */
+  public void settleRestored(long inode) throws AshlarException {
     if (services.level().recentlyAtLeast(FeatureLevel.VERSIONED_FILE_COMMANDS)) {
-      run(new ObjectCommand.RetainByDefault(inode));
+      run(new ObjectCommand.SettleRestored(inode));
     }
   }
 

@@ -81,6 +81,11 @@ final class BucketPaths {
     return topIsInside;
   }
 
+  /** Whether the files of a directory are objects with versions. */
+  boolean holdsVersions(String directory) throws AshlarException {
+    return isInBucket(directory) || isBucket(directory);
+  }
+
   /** Whether a path is the directory with the old versions of a bucket, or leads into it. */
   boolean isArchived(String path) throws AshlarException {
     int archive = (path + "/").lastIndexOf("/" + ObjectVersion.DIRECTORY + "/");

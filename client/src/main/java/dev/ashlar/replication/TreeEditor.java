@@ -53,11 +53,16 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
    * A directory that gets entries.
    *
    * @param inherits whether its new entries may inherit an ACL
+   * @param versioned whether its new files may become versions in a bucket
    * @param metadata null for a directory of the base
    * @param reused null unless it stands in for a new directory
    */
   private record Directory(
-      long inode, boolean inherits, Change.@Nullable Metadata metadata, @Nullable Attr reused) {}
+      long inode,
+      boolean inherits,
+      boolean versioned,
+      Change.@Nullable Metadata metadata,
+      @Nullable Attr reused) {}
 
   /**
    * An object other than a new directory, between its opening record and its {@link Change.Close}.
@@ -67,7 +72,8 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
       Change.Metadata metadata,
       Calls.Call<Attr, AshlarException> object,
       MetadataWriter.Before before,
-      long link) {}
+      long link,
+      boolean isNewVersion) {}
 
   private final AshlarFileSystem fs;
   private final PosixFileSystem posix;
@@ -342,7 +348,12 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
       long directory = base.directory(path);
       directories.clear();
       directories.push(
-          new Directory(directory, fs.listxattrs(directory).contains(Acl.DEFAULT), null, null));
+          new Directory(
+              directory,
+              fs.listxattrs(directory).contains(Acl.DEFAULT),
+              versions.makesVersionsIn(path),
+              null,
+              null));
       entered = path;
     }
   }
@@ -422,7 +433,8 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
                     ErrorCode.NOT_FOUND));
     if (wanted.type() == NodeType.DIRECTORY) {
       long inode = (existing == null ? fs.mkdir(parent.inode, m.name(), 0700) : existing).inode();
-      directories.push(new Directory(inode, mayHaveXattrs, wanted, existing));
+      boolean versioned = parent.versioned || existing != null;
+      directories.push(new Directory(inode, mayHaveXattrs, versioned, wanted, existing));
       return;
     }
     if (m.link() != 0) {
@@ -438,7 +450,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
               wanted,
               mode.isLocal() ? wanted.policy() : "",
               existing == null ? 0 : mode.isLocal() ? Long.MAX_VALUE : existing.size());
-      open = new Open(content, wanted, content::finish, before, m.link());
+      open = new Open(content, wanted, content::finish, before, m.link(), parent.versioned);
     } else {
       open =
           new Open(
@@ -446,7 +458,8 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
               wanted,
               () -> existing != null ? existing : createSpecial(parent.inode, m.name(), wanted),
               before,
-              m.link());
+              m.link(),
+              false);
     }
   }
 
@@ -499,10 +512,10 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
       }
       long delivered = isLocked && !differs ? Long.MAX_VALUE : 0;
       FileEditor content = new FileEditor(fs, 0, old.name(), live, wanted, "", delivered);
-      open = new Open(content, wanted, content::finish, before, 0);
+      open = new Open(content, wanted, content::finish, before, 0, differs);
     } else {
       Attr unchanged = live;
-      open = new Open(null, wanted, () -> unchanged, before, 0);
+      open = new Open(null, wanted, () -> unchanged, before, 0, false);
     }
   }
 
@@ -554,8 +567,8 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
         () -> {
           Attr attr = object.object.run();
           attributes.apply(attr, object.metadata, object.before);
-          if (object.content != null) {
-            versions.retain(attr.inode());
+          if (object.isNewVersion) {
+            versions.settle(attr.inode());
           }
           if (object.link != 0 && find(fs, trash.inode(), Trash.nameOfLink(object.link)) == null) {
             fs.link(attr.inode(), trash.inode(), Trash.nameOfLink(object.link));
@@ -571,6 +584,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
 
   private void end(Change.@Nullable Metadata wanted) throws IOException {
     beginPhase(3);
+    versions.markVacantKeys(tasks);
     versions.finish();
     trash.delete(world);
     if (wanted != null) {

@@ -13,12 +13,14 @@ import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.replication.internal.ObjectLocks;
 import dev.ashlar.replication.internal.Subtrees;
+import java.io.IOException;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +44,10 @@ final class VersionEditor {
   private final Map<Long, ObjectReply.Placed> waiting = new ConcurrentHashMap<>();
 
   private final Set<Long> detached = ConcurrentHashMap.newKeySet();
+
+  /** The files that a restore has made old versions, whose keys may need delete markers. */
+  private final Set<Long> superseded = ConcurrentHashMap.newKeySet();
+
   private final Queue<ObjectReply.Placed> vacated = new ConcurrentLinkedQueue<>();
 
   /** The directories that could not be removed yet, innermost first. */
@@ -113,6 +119,9 @@ final class VersionEditor {
     if (at != null) {
       detached.add(inode);
     }
+    if (at != null && history != null) {
+      superseded.add(inode);
+    }
     return at != null;
   }
 
@@ -134,6 +143,7 @@ final class VersionEditor {
     if (at == null) {
       return false;
     }
+    superseded.remove(inode);
     if (at.directory() != directory || !at.name().equals(name)) {
       vacated.add(at);
       at = Objects.requireNonNullElse(move(inode, directory), at);
@@ -145,11 +155,26 @@ final class VersionEditor {
     return true;
   }
 
-  /** Gives a file that a restore has written the default retention of its bucket. */
-  void retain(long inode) throws AshlarException {
-    if (history != null && mayHaveLocks) {
-      fs.objects("/").versions().retainByDefault(inode);
+  /** Whether a file that a restore writes into a directory of the base may need {@link #settle}. */
+  boolean makesVersionsIn(String basePath) throws AshlarException {
+    return history != null && (mayHaveLocks || history.holdsVersions(basePath));
+  }
+
+  /** Gives a file that a restore has written a version id, and its bucket's default retention. */
+  void settle(long inode) throws AshlarException {
+    if (history != null) {
+      fs.objects("/").versions().settleRestored(inode);
     }
+  }
+
+  /** Adds delete markers to the keys that a restore has left without a file. Call it last. */
+  void markVacantKeys(OrderedTasks tasks) throws IOException {
+    for (long inode : new TreeSet<>(superseded)) {
+      tasks.run(() -> {
+        var _ = Calls.attempt(() -> settle(inode), ErrorCode.NOT_FOUND);
+      });
+    }
+    tasks.drain();
   }
 
   /** Whether a restore must leave an old version wherever it takes a file from its key. */

@@ -82,7 +82,9 @@ class BucketHistoryTest extends BucketSites {
     first.site.run("snapshot restore " + top + "@monday");
     assertEquals(List.of("/d/a:3", "/d/e/b:5", "/d/gone:6", "/f:1"), files(first, top + "/plain"));
     assertEquals(
-        Stream.of("d/a:3", "d/e/b:5", "d/later:1", "f:1").map("/.s3-versions/"::concat).toList(),
+        Stream.of("d/a:0", "d/a:3", "d/e/b:0", "d/e/b:5", "d/later:0", "d/later:1", "f:0", "f:1")
+            .map("/.s3-versions/"::concat)
+            .toList(),
         files(first, top + "/vault"));
   }
 
@@ -124,7 +126,7 @@ class BucketHistoryTest extends BucketSites {
     first.site.run("snapshot restore " + top + "@monday");
 
     assertEquals(
-        Set.of("/b/k:2", "/b/.s3-versions/k:1", aside + 3, aside + 4),
+        Set.of("/b/k:2", "/b/.s3-versions/k:1", aside + 0, aside + 3, aside + 4),
         Set.copyOf(files(first, top)));
   }
 

@@ -3,6 +3,7 @@ package dev.ashlar.cluster;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.OpenMode;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.function.Executable;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.ObjectLockMode;
+import software.amazon.awssdk.services.s3.model.S3Exception;
 
 @SuppressWarnings("unchecked") // the SDK takes builders as varargs
 class S3LocksTest extends S3Fixture {
@@ -116,6 +118,8 @@ class S3LocksTest extends S3Fixture {
         S3GatewayTest.connect(endpoint, fs.accessKeys().create("plain", List.of(), false))) {
       s3 = plain;
       fails("AccessDenied", () -> deleteWithBypass(id));
+      String refusal = assertThrows(S3Exception.class, () -> deleteWithBypass(id)).getMessage();
+      assertTrue(refusal.contains("lacks the right"), refusal);
       fails("AccessDenied", () -> retain("GOVERNANCE", tomorrow.minusSeconds(60), true));
     } finally {
       s3 = privileged;

@@ -2,6 +2,7 @@ package dev.ashlar.cluster;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -201,12 +202,17 @@ class S3VersionsTest extends S3Fixture {
     var snapshot = fs.snapshots().create(attr("").inode(), "s");
     delete("k", first);
     String third = put("k", "third");
+    String added = put("later", "text");
     Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), _ -> {});
+    String restored = s3.headObject(b -> b.bucket(bucket).key("k")).versionId();
+    assertNotEquals("null", restored);
+    var listed = s3.listObjectVersions(b -> b.bucket(bucket));
     assertEquals(
-        List.of("null", third, second, first),
-        s3.listObjectVersions(b -> b.bucket(bucket)).versions().stream()
-            .map(v -> v.versionId())
-            .toList());
+        List.of(restored, third, second, first, added),
+        listed.versions().stream().map(v -> v.versionId()).toList());
+    assertEquals(
+        List.of("later true"),
+        listed.deleteMarkers().stream().map(m -> m.key() + " " + m.isLatest()).toList());
     assertEquals("first", get("k", first));
   }
 

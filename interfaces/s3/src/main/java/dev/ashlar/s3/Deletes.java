@@ -71,6 +71,7 @@ record Deletes(Storage storage) {
       // At feature level 5, the leader may have deleted the version under another of its names.
       return version.isEmpty() ? deleted : new ObjectReply.Deleted(version, deleted.deleteMarker());
     } catch (AshlarException e) {
+      Locks.explainIgnoredBypass(call, e);
       if (object == null || (e.code() != ErrorCode.EXISTS && e.code() != ErrorCode.NOT_FOUND)) {
         throw e;
       }

@@ -2,6 +2,7 @@ package dev.ashlar.s3;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.ObjectLock;
@@ -130,6 +131,7 @@ record Locks(Storage storage) {
     try {
       change.run();
     } catch (AshlarException e) {
+      explainIgnoredBypass(call, e);
       if (e.code() == ErrorCode.CONFLICT) {
         throw S3Error.INVALID_REQUEST.because(String.valueOf(e.getMessage()), e);
       }
@@ -157,8 +159,20 @@ record Locks(Storage storage) {
   }
 
   static boolean bypasses(Call call) {
-    return call.access().limits().bypassesGovernance()
-        && "true".equalsIgnoreCase(call.request().header("x-amz-bypass-governance-retention"));
+    return call.access().limits().bypassesGovernance() && asksToBypass(call);
+  }
+
+  private static boolean asksToBypass(Call call) {
+    return "true".equalsIgnoreCase(call.request().header("x-amz-bypass-governance-retention"));
+  }
+
+  /** The masters never see a bypass that the key may not ask for, so their advice would mislead. */
+  static void explainIgnoredBypass(Call call, AshlarException refusal) throws S3Exception {
+    if (refusal.reason() == ErrorReason.OBJECT_LOCKED && asksToBypass(call) && !bypasses(call)) {
+      throw S3Error.ACCESS_DENIED.because(
+          "The version is locked, and this key lacks the right to bypass governance mode. Only a key that was created with --bypass-governance has it, and it lifts neither compliance mode nor a legal hold",
+          refusal);
+    }
   }
 
   /** The lock that the headers of a request want for a new object, if its bucket allows it. */

@@ -179,7 +179,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           ObjectCommand.SetRetention _,
           ObjectCommand.SetLegalHold _,
           ObjectCommand.MoveVersion _,
-          ObjectCommand.RetainByDefault _,
+          ObjectCommand.SettleRestored _,
           ObjectCommand.SetLifecycle _,
           ObjectCommand.CreateAccessKey _,
           ObjectCommand.CreateLimitedKey _,

@@ -124,7 +124,7 @@ record CommandPreparer(
           Command.HardLink _,
           PosixCommand.CreateHeld _,
           PosixCommand.HoldFile _,
-          ObjectCommand.RetainByDefault _ -> {
+          ObjectCommand.SettleRestored _ -> {
         locks.refreshForDefaultRetention();
         yield command;
       }

@@ -167,7 +167,7 @@ public final class Footprints {
       case ObjectCommand.Delete m ->
           NONE.recalling(targets -> targets.key(m.bucket(), m.key())).awaiting(MAY_DELETE);
       case ObjectCommand.SetVersioning m -> attributes(m.bucket(), BucketXattrs.VERSIONING);
-      case ObjectCommand.RetainByDefault m -> NONE.recalling(targets -> targets.inode(m.inode()));
+      case ObjectCommand.SettleRestored m -> NONE.recalling(targets -> targets.inode(m.inode()));
       case ObjectCommand.SetLifecycle m ->
           attributes(m.bucket(), "").needingSpace(m.rules().length > 0);
       case ObjectCommand.SetBucketLock m -> tree(m.bucket(), true);

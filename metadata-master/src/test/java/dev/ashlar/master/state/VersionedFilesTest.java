@@ -144,7 +144,7 @@ class VersionedFilesTest {
     assertTrue(isLocked(put("locked")));
     MasterReply.Opened draft = w.create(bucket, "draft");
     attr(w.ask(new Command.Truncate(draft.attr().inode(), draft.epoch(), 9, 0)));
-    done(w.ask(new ObjectCommand.RetainByDefault(first)));
+    done(w.ask(new ObjectCommand.SettleRestored(first)));
     var key =
         new ObjectCommand.CreateAccessKey(
             new AccessKey("ID", "name", List.of(), false, 0), "secret");

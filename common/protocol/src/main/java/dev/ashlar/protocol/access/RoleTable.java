@@ -171,7 +171,7 @@ public final class RoleTable {
         PosixCommand.HoldFile.class,
         PosixCommand.SetLocks.class,
         ObjectCommand.MoveVersion.class,
-        ObjectCommand.RetainByDefault.class,
+        ObjectCommand.SettleRestored.class,
         PosixCommand.CommitSmallFiles.class);
     require(
         Privilege.READ_ALL,

@@ -131,12 +131,13 @@ public sealed interface ObjectCommand extends Command.Extension {
   record MoveVersion(long inode, long directory) implements ObjectCommand {}
 
   /**
-   * Gives a current version that has never had a lock the default retention of its bucket, and
-   * leaves any other file alone. A restore sends it for the files that it has written. It needs
-   * feature level 8. Answered by Done.
+   * Completes the history of a key after a restore has written or removed this file. A current
+   * version that has never had a lock gets an id if it has none, and the default retention of its
+   * bucket. The key of an old version gets a delete marker if it has no latest entry. Any other
+   * file is left alone. It needs feature level 8. Answered by Done.
    */
   @Tag(8200)
-  record RetainByDefault(long inode) implements ObjectCommand {}
+  record SettleRestored(long inode) implements ObjectCommand {}
 
   /** A default retention from a key with limits, which --max-limited-lock keeps bounding. */
   @Tag(5303)

@@ -53,7 +53,7 @@ class RoleTableTest {
       CreateLockedSnapshot LockSnapshot HoldSnapshot ReleaseSnapshot CheckLockTerm ReportJob
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
       CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule MoveVersion Demote Reinstate
-      CreateSnapshotSet PutSiteJob RemoveSiteJob RetainByDefault
+      CreateSnapshotSet PutSiteJob RemoveSiteJob SettleRestored
       """;
   private static final String SCAN =
       """

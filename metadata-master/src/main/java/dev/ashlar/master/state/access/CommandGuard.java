@@ -255,7 +255,7 @@ public final class CommandGuard {
           throw new Refusal(ErrorCode.INVALID, "The file is in no bucket of these credentials");
         }
       }
-      case ObjectCommand.RetainByDefault m -> {
+      case ObjectCommand.SettleRestored m -> {
         allowOnly(caller.uid() == 0, m);
         permissions.require(m.inode(), Mode.WRITE);
       }

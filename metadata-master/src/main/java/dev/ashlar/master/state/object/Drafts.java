@@ -2,6 +2,7 @@ package dev.ashlar.master.state.object;
 
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -121,14 +122,24 @@ public record Drafts(Changes c) {
     }
   }
 
-  /** See {@link ObjectCommand.RetainByDefault}. */
-  void retainRestored(long inode) {
-    c.requireLevel(FeatureLevel.VERSIONED_FILE_COMMANDS, "Locking a restored file");
+  /** See {@link ObjectCommand.SettleRestored}. */
+  void settleRestored(long inode, DirectoryEntries entries) {
+    c.requireLevel(FeatureLevel.VERSIONED_FILE_COMMANDS, "Versioning a restored file");
     TreeGuard.requireLive(inode);
     InodeRow file = Inodes.file(c, inode);
+    VersionPlace place = VersionPlace.find(c, inode).orElse(null);
+    if (place != null && place.isArchived()) {
+      new VersionedKey(c, place.bucket(), place.key()).markIfVacant(entries);
+      return;
+    }
     VersionedKey key = VersionedKey.locate(c, file.parent(), List.of(file.name()));
-    if (key != null && key.current() != null && !ObjectLocks.hasOrHad(c, inode)) {
-      key.chain().keepCurrentId(c);
+    VersionChain.Entry current = key == null ? null : key.current();
+    if (key != null && current != null && !ObjectLocks.hasOrHad(c, inode)) {
+      if (current.version().id() == 0) {
+        Supersession.stamp(c, key.settings(), key.chain(), inode);
+      } else {
+        key.chain().keepCurrentId(c);
+      }
       retain(inode, key.bucket());
       Inodes.noteChange(c, inode);
     }

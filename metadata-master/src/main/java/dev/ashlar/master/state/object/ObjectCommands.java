@@ -44,7 +44,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       case ObjectCommand.MoveVersion m -> {
         return move(m);
       }
-      case ObjectCommand.RetainByDefault m -> new Drafts(c).retainRestored(m.inode());
+      case ObjectCommand.SettleRestored m -> new Drafts(c).settleRestored(m.inode(), entries);
       case ObjectCommand.SetVersioning m -> BucketTable.setVersioning(c, m);
       case ObjectCommand.SetBucketLock m -> BucketTable.setLock(c, m, false);
       case ObjectCommand.SetLimitedBucketLock m -> BucketTable.setLock(c, m.lock(), true);

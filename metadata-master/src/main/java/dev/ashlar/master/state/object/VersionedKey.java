@@ -117,6 +117,17 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
     return true;
   }
 
+  /**
+   * Adds a delete marker if the key has only old versions. It has an id even while versioning is
+   * suspended, because the marker "null" would replace a version.
+   */
+  void markIfVacant(DirectoryEntries entries) {
+    if (!names.isEmpty() && isValid() && chain().find("") == null && chain().newestOld() != null) {
+      var enabled = new BucketSettings(BucketSettings.Versioning.ENABLED, settings().lock());
+      var _ = new Supersession(c, enabled, chain()).addDeleteMarker(entries);
+    }
+  }
+
   /** Checks that a new file can take this name. */
   public Replacement replacement() {
     requireValid();
