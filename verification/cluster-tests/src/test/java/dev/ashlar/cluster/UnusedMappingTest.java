@@ -91,13 +91,21 @@ class UnusedMappingTest extends MappingHostsFixture {
       mapAndWrite("wanted", mode);
       rig.sh(
           """
-          device=$(b/ashlar volume map --driver loop wanted); [ ! -e a/wanted ]
+          device=$(b/ashlar volume map --driver loop wanted --link b/wanted); [ ! -e a/wanted ]
           cmp -n 1M data $device; dd if=/dev/zero of=$device bs=1M count=1 oflag=direct
           """);
     }
     mapAndWrite("wanted", "");
     rig.gateway("other");
     rig.sh("qemu-io -f raw -c 'write 0 4k' $(uri other wanted); [ ! -e a/wanted ]; [ -b a/view ]");
+  }
+
+  @Test
+  void deviceThatWasHandedOutWithoutALinkStays() {
+    rig.volume("create bare 8m");
+    rig.sh("a/ashlar volume map --driver loop bare >device");
+    rig.volumeFails("rename bare other", 1, "is attached by");
+    rig.sh("dd if=data of=$(cat device) bs=1M oflag=direct conv=nocreat");
   }
 
   @Test

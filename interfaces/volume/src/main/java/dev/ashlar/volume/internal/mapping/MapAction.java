@@ -66,7 +66,7 @@ public final class MapAction {
                   "with --shared or --movable: fail all I/O once this file of the cluster is removed"),
               VolumeAction.flag(
                   "no-recall",
-                  "keep the unused device when another host or a command needs the volume"),
+                  "with --link: keep the unused device when another host or a command needs the volume"),
               VolumeAction.flag(
                   "foreground",
                   "serve the device from this process until it is unmapped, and log to stderr"),
@@ -136,8 +136,8 @@ public final class MapAction {
       Mapping mapping = Mapping.load(directory).orElse(null);
       if (mapping == null || !reuse(mapping)) {
         mapping = create(directory, recorded);
-        mapping.setRecallable(!in.has("no-recall"));
-      } else if (in.has("no-recall")) {
+        mapping.setRecallable(allowsRecall());
+      } else if (!allowsRecall()) {
         mapping.setRecallable(false);
       }
       publish(
@@ -151,6 +151,11 @@ public final class MapAction {
       foreground.awaitEnd();
     }
     return ExitCode.GOOD;
+  }
+
+  /** A caller without a link knows only the device, whose number another volume could get next. */
+  private boolean allowsRecall() {
+    return link != null && !in.has("no-recall");
   }
 
   private boolean admitsOthers() {
