@@ -21,10 +21,12 @@ import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 
@@ -125,6 +127,7 @@ public final class LeaveCommand extends DescribedCommand {
           name
               + " is the last host, and has the only copy of all data. To give that up, add --force");
     }
+    Set<String> disks = diskIds(cluster, name);
     if (!local) {
       plan.add(
           "Note that " + name + " is leaving",
@@ -136,12 +139,15 @@ public final class LeaveCommand extends DescribedCommand {
     if (server.isPresent() && server.get().state().equals("up")) {
       plan.add(
           "Move the data of " + name + " to the other hosts",
-          () -> cluster.run("server", "drain", name, "--wait"));
+          () -> {
+            requireSameHost(cluster, name, disks);
+            cluster.run("server", "drain", name, "--wait");
+          });
     } else if (server.isPresent()) {
       // This comes first, because the leader refuses it if data would be lost.
       plan.add(
           "Give up the disks of " + name + ", and rebuild their data",
-          () -> cluster.run("server", "remove", name));
+          () -> remove(cluster, name, disks));
     }
     master.ifPresent(
         member -> plan.add("Retire the master " + member.name(), () -> quorum.retire(member)));
@@ -149,12 +155,38 @@ public final class LeaveCommand extends DescribedCommand {
       plan.add(
           "Revoke the credentials of " + name,
           () -> {
+            requireSameHost(cluster, name, disks);
             cluster.run(new SecurityCommand(), "revoke", name, "--yes");
             host.edit(leaving, isNote);
           });
     }
     if (server.isPresent() && server.get().state().equals("up")) {
-      plan.add("Remove the server " + name, () -> cluster.run("server", "remove", name));
+      plan.add("Remove the server " + name, () -> remove(cluster, name, disks));
+    }
+  }
+
+  private static void remove(Cluster cluster, String name, Set<String> disks)
+      throws UsageException, IOException, InterruptedException {
+    requireSameHost(cluster, name, disks);
+    cluster.run("server", "remove", name);
+  }
+
+  private static Set<String> diskIds(Cluster cluster, String name) throws IOException {
+    return cluster.disksOf(name).stream()
+        .filter(disk -> !disk.mode().equals("removed"))
+        .map(Inventory.Disk::id)
+        .collect(Collectors.toSet());
+  }
+
+  /** A host's name can be used again, but the id of a disk cannot. */
+  private static void requireSameHost(Cluster cluster, String name, Set<String> disks)
+      throws IOException {
+    Set<String> present = diskIds(cluster, name);
+    if (!present.isEmpty() && Collections.disjoint(present, disks)) {
+      throw new FailedException(
+          "Another host has joined as "
+              + name
+              + " since this command began, and it stays: see 'ashlar server list'");
     }
   }
 

@@ -37,6 +37,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
@@ -122,8 +123,12 @@ final class FakeMachine implements Machine {
     effectsLeft = effects;
   }
 
+  /** Sees the description of each effect, just before it happens. */
+  Consumer<String> beforeEffect = _ -> {};
+
   void effect(String description) {
     queries = 0;
+    beforeEffect.accept(description);
     if (effectsLeft-- == 0) {
       throw new Killed(description);
     }

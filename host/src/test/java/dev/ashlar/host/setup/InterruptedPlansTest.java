@@ -270,6 +270,22 @@ class InterruptedPlansTest {
   }
 
   @Test
+  void pausedLeaveSparesANewHostOfTheSameName() throws Exception {
+    joinFourHosts(false);
+    machine.facts.keySet().removeIf(key -> key.startsWith("running h3"));
+    machine.beforeEffect =
+        _ -> {
+          if (machine.facts.remove("disk h3 /data") != null) {
+            machine.facts.put("disk h3 /new", "active");
+          }
+        };
+    FailedException stop = assertThrows(FailedException.class, () -> machine.runAshlar("leave h3"));
+    assertTrue(stop.getMessage().contains("Another host has joined as h3"), stop::getMessage);
+    assertEquals(Map.of(), machine.all("revoked"));
+    assertEquals("active", machine.all("server").get("h3"));
+  }
+
+  @Test
   void leaveOfAnotherRunningHost() throws Exception {
     joinFourHosts(false);
     interruptEverywhere("leave h3");
