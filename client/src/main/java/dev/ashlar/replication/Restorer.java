@@ -6,6 +6,7 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
@@ -207,7 +208,10 @@ public final class Restorer {
                   + " is a safety snapshot: it expires in a week, or sooner if space is short. Copy from it whatever you still need");
         }
         try {
+          requireSnapshot("Nothing was restored");
           restorePart(safety, path, skipped, TreeEditor.Mode.RESTORE, notices);
+          requireSnapshot(
+              "The directory may have files of another snapshot: restore " + safety.name());
           overdraft.requireFit();
         } catch (AshlarException e) {
           if (DirectoryQuotas.isExceeded(e) && overdraft.isOpen()) {
@@ -228,6 +232,21 @@ public final class Restorer {
                   () -> fs.snapshots().delete(safety), ErrorCode.CONFLICT, ErrorCode.PERMISSION);
         }
       }
+    }
+  }
+
+  /**
+   * The inodes of a snapshot name its slot, which a later snapshot can get. What was read is
+   * therefore right only if the snapshot still exists afterwards.
+   */
+  private void requireSnapshot(String consequence) throws AshlarException {
+    if (fs.snapshots().listWithSafetySnapshots(snapshot.directory()).stream()
+        .noneMatch(each -> each.id() == snapshot.id())) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          "The snapshot " + snapshot.name() + " was removed during the restore. " + consequence,
+          ErrorReason.TARGET_CHANGED,
+          "");
     }
   }
 
@@ -285,7 +304,9 @@ public final class Restorer {
   private void restoreSettings(
       List<String> path, int existed, Predicate<String> skipped, Consumer<String> notices)
       throws AshlarException {
-    for (TreeReply.FrozenSettings old : fs.snapshots().settings(snapshot.root())) {
+    List<TreeReply.FrozenSettings> settings = fs.snapshots().settings(snapshot.root());
+    requireSnapshot("Its files are back, but not its quotas and schedules");
+    for (TreeReply.FrozenSettings old : settings) {
       List<String> names =
           Stream.of(old.path().split("/", -1)).filter(name -> !name.isEmpty()).toList();
       int common = Math.min(names.size(), path.size());

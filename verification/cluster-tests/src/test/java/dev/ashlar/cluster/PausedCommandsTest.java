@@ -12,12 +12,15 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.internal.DirectoryRecall;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.internal.attachment.Attachments;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -53,6 +56,25 @@ class PausedCommandsTest extends SyncFixture {
           assertThrows(AshlarException.class, () -> recall.removeSnapshot("s")).reason());
     }
     assertEquals(1, fs.snapshots().list(directory).size());
+  }
+
+  @Test
+  void restoreDoesNotReadTheSuccessorOfItsSnapshot() throws IOException {
+    run("mkdir -p REMOTE/old");
+    var snapshot = fs.snapshots().create(fs.resolve(remote).attr().inode(), "s");
+    run("mkdir -p REMOTE/new");
+    Consumer<Object> pause =
+        _ -> {
+          run("snapshot rm REMOTE@s");
+          run("mkdir -p REMOTE/newest");
+          run("snapshot create REMOTE@s");
+        };
+    AshlarException stop =
+        assertThrows(
+            AshlarException.class,
+            () -> Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), pause::accept));
+    assertEquals(ErrorReason.TARGET_CHANGED, stop.reason());
+    assertEquals(3, run("ls REMOTE").lines().count());
   }
 
   @Test
