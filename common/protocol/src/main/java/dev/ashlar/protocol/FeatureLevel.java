@@ -216,6 +216,9 @@ public final class FeatureLevel {
   /** A change of a name can depend on the inode that it names, and on a lease. */
   public static final int GUARDED_CHANGES = 8;
 
+  /** The acceptance and the purge of a recovery name the backup that they apply to. */
+  public static final int GUARDED_RECOVERY = 8;
+
   /** An NBD gateway without credentials needs --insecure to open a cluster to the network. */
   public static final int GATEWAY_CONSENT = 8;
 

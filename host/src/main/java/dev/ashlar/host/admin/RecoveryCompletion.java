@@ -11,6 +11,7 @@ import dev.ashlar.maintenance.ArchiveWaits;
 import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.concurrent.Retry;
@@ -60,7 +61,8 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
    */
   public boolean run(Confirmation beforeAccept)
       throws UsageException, IOException, InterruptedException {
-    if (!state().holdReason().isEmpty()) {
+    RecoveryReply.State begun = state();
+    if (!begun.holdReason().isEmpty()) {
       var _ = Deadline.await(SERVERS_WAIT, () -> absentDisks().isEmpty());
       Retry retry = new Retry(RealWorld.INSTANCE, COMPARISON_WAIT);
       RollbackFindings.Changed changed = retry.call(() -> RollbackFindings.changed(fs));
@@ -76,16 +78,18 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
       print(
           retry
                   .call(() ->
-                      fs.admin().recovery(new RecoveryRequest.Accept(), MasterReply.Text.class))
-                  .text()
+                      decide(
+                          begun,
+                          new RecoveryRequest.AcceptRecovery(begun.backupTimeMs()),
+                          new RecoveryRequest.Accept()))
                   .replace(
                       ". Blocks that the metadata does not know are kept until 'ashlar metadata purge'",
                       "")
               + ".");
-    } else if (state().retaining()) {
+    } else if (begun.retaining()) {
       beforeAccept.require("Delete the blocks that the metadata does not know?");
     }
-    String obstacle = state().retaining() ? tryPurge() : "";
+    String obstacle = state().retaining() ? tryPurge(begun) : "";
     print(
         obstacle.isEmpty()
             ? "The cluster is writable, and all its files are complete."
@@ -103,7 +107,7 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
   }
 
   /** Returns the operator's next step, or an empty string after the purge. */
-  private String tryPurge() throws IOException, InterruptedException {
+  private String tryPurge(RecoveryReply.State begun) throws IOException, InterruptedException {
     List<String> absent = absentDisks();
     if (!absent.isEmpty()) {
       return "Bring back or remove the disks " + String.join(", ", absent) + AGAIN;
@@ -111,7 +115,7 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
     var _ =
         Deadline.await(REPAIR_WAIT, () -> fs.admin().status().redundancy().missingBlocks() == 0);
     try {
-      var _ = purge(false);
+      var _ = purge(begun, false);
       return "";
     } catch (FailedException | AshlarException e) {
       return Program.explain(e).replace(", or use --force", "") + AGAIN;
@@ -120,11 +124,28 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
 
   /** Returns the leader's message. */
   String purge(boolean force) throws IOException {
+    return purge(state(), force);
+  }
+
+  private String purge(RecoveryReply.State begun, boolean force) throws IOException {
     if (!force) {
       RollbackFindings.requireCompleteFiles(fs, terminal);
     }
     replaceRecoveredBackup();
-    return fs.admin().recovery(new RecoveryRequest.Purge(force), MasterReply.Text.class).text();
+    return decide(
+        begun,
+        new RecoveryRequest.PurgeRecovery(begun.backupTimeMs(), force),
+        new RecoveryRequest.Purge(force));
+  }
+
+  /** Below feature level 8, a query just before the plain request checks the condition. */
+  private String decide(RecoveryReply.State begun, RecoveryRequest guarded, RecoveryRequest plain)
+      throws AshlarException {
+    boolean mastersCheck = fs.featureLevel() >= FeatureLevel.GUARDED_RECOVERY;
+    if (!mastersCheck) {
+      state().requireRecoveryOf(begun.backupTimeMs());
+    }
+    return fs.admin().recovery(mastersCheck ? guarded : plain, MasterReply.Text.class).text();
   }
 
   /** Waits for the archive of the new timeline, because a purge deletes what it came from. */

@@ -56,8 +56,10 @@ record Actions(Metadata metadata) {
               + " in "
               + Plural.of(m.files(), "file")
               + (m.files() == 0 ? "" : (m.files() == 1 ? ": " : ", among them ") + m.firstPath());
-      case RecoveryRequest.Accept _ -> "accepted metadata that is older than the disks";
-      case RecoveryRequest.Purge _ -> "purged the blocks that the metadata does not know";
+      case RecoveryRequest.Accept _, RecoveryRequest.AcceptRecovery _ ->
+          "accepted metadata that is older than the disks";
+      case RecoveryRequest.Purge _, RecoveryRequest.PurgeRecovery _ ->
+          "purged the blocks that the metadata does not know";
       case SecurityRequest.RotateKeys _ -> "replaced the keys that sign block tokens";
       case SecurityRequest.Revoke m -> "revoked the credentials of " + m.name();
       case MonitorRequest.GetConsole m when m.login() -> "asked for a login to the console";

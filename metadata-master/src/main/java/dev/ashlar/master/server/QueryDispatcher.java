@@ -66,12 +66,19 @@ record QueryDispatcher(IdentityService identities) {
       case MasterRequest.Join j ->
           identities.answer(new MasterRequest.Introduce(j.name(), j.incarnation()), node);
       case RecoveryRequest.GetState _ -> leader.rollback().state();
-      case RecoveryRequest.Accept _ -> {
+      case RecoveryRequest.Accept _, RecoveryRequest.AcceptRecovery _ -> {
+        if (request instanceof RecoveryRequest.AcceptRecovery(long backupTimeMs)) {
+          leader.rollback().state().requireRecoveryOf(backupTimeMs);
+        }
         var _ = leader.laterChanges().changes(); // nothing may be deleted before the locks are back
         String warning = leader.rollback().held() ? leader.laterChanges().warning() : "";
         yield new MasterReply.Text(leader.rollback().accept() + warning);
       }
       case RecoveryRequest.Purge p -> new MasterReply.Text(leader.rollback().purge(p.force()));
+      case RecoveryRequest.PurgeRecovery p -> {
+        leader.rollback().state().requireRecoveryOf(p.backupTimeMs());
+        yield new MasterReply.Text(leader.rollback().purge(p.force()));
+      }
       case RecoveryRequest.ReadBackup b -> leader.backups().read(b, node.backups());
       case RecoveryRequest.PinBackup b -> leader.backups().pin(b);
       case RecoveryRequest.KeepBackup b -> leader.backups().keep(b);

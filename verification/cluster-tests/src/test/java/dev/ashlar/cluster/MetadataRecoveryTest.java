@@ -12,6 +12,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -189,10 +190,23 @@ final class MetadataRecoveryTest {
       LocalCluster.deleteTree(cluster.masterDir(1));
       RestoredDirectory.create(backup, cluster.masterDir(1));
       cluster.start();
-      fs.admin().recovery(new RecoveryRequest.Accept(), MasterReply.Text.class);
+      long seen =
+          fs.admin()
+              .recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class)
+              .backupTimeMs();
+      assertOfAnotherRecovery(fs, new RecoveryRequest.AcceptRecovery(seen - 1));
+      fs.admin().recovery(new RecoveryRequest.AcceptRecovery(seen), MasterReply.Text.class);
+      assertOfAnotherRecovery(fs, new RecoveryRequest.PurgeRecovery(seen - 1, true));
       InProcessCluster.await("the journal's recovery", () -> fs.admin().journals().isEmpty());
       FixtureJournal.verify(fs);
     }
+  }
+
+  private static void assertOfAnotherRecovery(AshlarFileSystem fs, RecoveryRequest request) {
+    AshlarException e =
+        assertThrows(
+            AshlarException.class, () -> fs.admin().recovery(request, MasterReply.Text.class));
+    assertTrue(e.getMessage().contains("recovered again"), e::getMessage);
   }
 
   private static List<String> holders(AshlarFileSystem fs) throws AshlarException {

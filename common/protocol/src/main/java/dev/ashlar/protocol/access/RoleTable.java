@@ -255,6 +255,8 @@ public final class RoleTable {
         JournalRequest.SalvageJournal.class,
         RecoveryRequest.Accept.class,
         RecoveryRequest.Purge.class,
+        RecoveryRequest.AcceptRecovery.class,
+        RecoveryRequest.PurgeRecovery.class,
         TreeCommand.SetQuota.class,
         ManifestRequest.ReadManifest.class,
         ManifestRequest.ReadBackupBlock.class,

@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -12,7 +14,16 @@ public sealed interface RecoveryReply extends MasterReply.Recovery {
    *     purge
    */
   @Tag(1450)
-  record State(String holdReason, boolean retaining, long backupTimeMs) implements RecoveryReply {}
+  record State(String holdReason, boolean retaining, long backupTimeMs) implements RecoveryReply {
+    /** Fails if a decision is pending for another backup than the one that a command has seen. */
+    public void requireRecoveryOf(long seenBackupTimeMs) throws AshlarException {
+      if (retaining && backupTimeMs != seenBackupTimeMs) {
+        throw new AshlarException(
+            ErrorCode.CONFLICT,
+            "The cluster has been recovered again since this command began: see 'ashlar metadata status', and run the command again");
+      }
+    }
+  }
 
   /**
    * The inodes that the lost masters changed after the restored backup, as far as the disks know.

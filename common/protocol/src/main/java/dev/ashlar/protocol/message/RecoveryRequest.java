@@ -22,6 +22,19 @@ public sealed interface RecoveryRequest extends MasterRequest.Recovery {
   record Purge(boolean force) implements RecoveryRequest {}
 
   /**
+   * An {@link Accept} that fails with CONFLICT if the masters have another recovery by now. It
+   * needs feature level 8.
+   *
+   * @param backupTimeMs as in the {@link RecoveryReply.State} on which the operator has decided
+   */
+  @Tag(8500)
+  record AcceptRecovery(long backupTimeMs) implements RecoveryRequest {}
+
+  /** A {@link Purge} with the condition of {@link AcceptRecovery}. */
+  @Tag(8501)
+  record PurgeRecovery(long backupTimeMs, boolean force) implements RecoveryRequest {}
+
+  /**
    * Reads the next page of a consistent view, or the previous page again. Answered by {@link
    * RecoveryReply.BackupPage}.
    *

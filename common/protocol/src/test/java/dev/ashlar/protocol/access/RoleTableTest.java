@@ -101,7 +101,7 @@ class RoleTableTest {
             + OBJECTS
             + REPLICATE
             + "ListAccessKeys ListKeyLimits "
-            + "LocateRemains AcceptLoss NoteOutcome RepairBlock "
+            + "LocateRemains AcceptLoss NoteOutcome RepairBlock AcceptRecovery PurgeRecovery "
             + "Administer Upgrade Start Accept Purge Revoke RotateKeys SalvageJournal GetConsole"
             + " ListCredentials SetQuota ReadManifest ReadBackupBlock"
             + " GetProgress"
