@@ -178,7 +178,9 @@ class RoleTableTest {
   }
 
   private static String name(Message m) {
-    return (m instanceof MasterRequest.Submit s ? s.command() : m).getClass().getSimpleName();
+    return (m instanceof MasterRequest.Submit s ? s.command().unguarded() : m)
+        .getClass()
+        .getSimpleName();
   }
 
   private static List<Message> samples() {
@@ -197,6 +199,9 @@ class RoleTableTest {
           .forEach(type ->
               samples.add(new MasterRequest.Submit(1, 1, 1, (Command) random.record(type))));
     }
+    // A guarded command needs the privilege of the one that it wraps, which is never guarded
+    // itself.
+    samples.removeIf(m -> name(m).equals("Guarded"));
     return samples;
   }
 }
