@@ -329,7 +329,8 @@ public final class CommandGuard {
 
   private boolean ownsSafetySnapshot(TreeCommand m, String name) {
     return SafetySnapshots.isOwnedBy(c, m.directory(), name, caller.uid())
-        && permissions.allows(m.directory(), Mode.SEARCH);
+        && (permissions.allows(m.directory(), Mode.SEARCH)
+            || (caller.uid() != 0 && c.inode(m.directory()) == null));
   }
 
   private void manageSnapshot(TreeCommand m, String name) {

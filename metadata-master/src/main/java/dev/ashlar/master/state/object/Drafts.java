@@ -16,7 +16,9 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectVersion;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /**
  * The files in versioned buckets that are still being written. Only those can change in place.
@@ -41,9 +43,12 @@ public record Drafts(Changes c) {
     }
     admitWriter(file.attr(), file.parent(), file.name());
     if (file.attr().links() > 1) {
+      Map<Long, Boolean> covered = new HashMap<>();
       for (byte[] link : c.keys(Table.LINKS.key(inode), MAX_LINKS)) {
-        if (!c.reads().isExhausted()) {
-          admitWriter(file.attr(), Keys.number(link, 1), Keys.name(link, 2));
+        long directory = Keys.number(link, 1);
+        if (!c.reads().isExhausted()
+            && covered.computeIfAbsent(directory, d -> VersionedKey.covers(c, d))) {
+          admitWriter(file.attr(), directory, Keys.name(link, 2));
         }
       }
     }

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.ObjectRequest;
@@ -35,7 +36,7 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
     VersionedKey key = locate(c, directory, names);
     // A delegation in a bucket is older than this rule, and its operations are acknowledged.
     return key == null
-            || LockTable.holdsTree(c, directory)
+            || (mayEditHistory(c, key.bucket) && LockTable.holdsTree(c, directory))
             || Delegations.covering(c, directory).isPresent()
         ? null
         : key;
@@ -43,6 +44,14 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
 
   public static @Nullable VersionedKey find(Changes c, long directory, String name) {
     return find(c, directory, List.of(name));
+  }
+
+  /** Any user who may write a directory can take its tree lock. */
+  private static boolean mayEditHistory(Changes c, long bucket) {
+    Caller caller = c.caller();
+    return caller == null
+        || caller.uid() == 0
+        || caller.uid() == Inodes.existing(c, bucket).attr().uid();
   }
 
   /** Whether the sender of the command must keep the versions of a directory's files. */
