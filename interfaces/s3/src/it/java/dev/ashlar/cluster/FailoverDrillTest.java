@@ -310,10 +310,8 @@ class FailoverDrillTest {
       case 11 -> {
         Path file = Files.write(dir.resolve("file"), S3Site.content((int) size));
         at.site.fs.mkdirs(Paths.parent("/buckets/" + name + "/" + key), 0755);
-        if (command(
-            "put " + file + " /buckets/" + name + "/" + key, isLocked(name, bucket, key::equals))) {
-          bucket.replace(key, size);
-        }
+        at.site.run("put " + file + " /buckets/" + name + "/" + key);
+        write(name, bucket, key, size);
       }
       case 12 -> {
         assertTrue(
@@ -325,7 +323,7 @@ class FailoverDrillTest {
             isLocked(name, bucket, other -> other.startsWith("d/")))) {
           KEYS.stream()
               .filter(other -> other.startsWith("d/"))
-              .forEach(other -> bucket.replace(other, null));
+              .forEach(other -> write(name, bucket, other, null));
         }
       }
       case 13 -> rsync(name, bucket, key, (int) size);
@@ -441,7 +439,8 @@ class FailoverDrillTest {
               source.toString(),
               target.toString(),
               key));
-      KEYS.forEach(other -> bucket.replace(other, other.equals(key) ? Long.valueOf(size) : null));
+      KEYS.forEach(
+          other -> write(name, bucket, other, other.equals(key) ? Long.valueOf(size) : null));
     }
   }
 
@@ -479,8 +478,13 @@ class FailoverDrillTest {
     active.at.applyRules(Duration.ofDays(3));
   }
 
+  /** Leaves out the temporary files of rsync, which are versions once it has closed them. */
   private static List<String> contents(List<S3Site.Version> versions) {
-    return versions.stream().map(S3Site.Version::content).sorted().toList();
+    return versions.stream()
+        .filter(version -> !Paths.name("/" + version.key()).startsWith("."))
+        .map(S3Site.Version::content)
+        .sorted()
+        .toList();
   }
 
   private void check() {
