@@ -82,8 +82,8 @@ subtest "storages with the same prefix leave each other's disks alone" => sub {
         fails sub { plugin->free_image('one', $shared, $own) }, qr/managed by/, 'nor does another Proxmox cluster';
     }
     shell "ashlar volume unassign pve-shared.$own";
-    my $guest = scratch . '/nodes/a/qemu-server';
-    shell "mkdir -p '$guest'; printf 'scsi0: one:$own,size=1M\nunused0: two:$own\n' >'$guest/900.conf'";
+    my $configs = scratch . '/nodes/a/qemu-server';
+    shell "mkdir -p '$configs'; printf 'scsi0: one:$own,size=1M\nunused0: two:$own\n' >'$configs/900.conf'";
     fails sub { plugin->free_image('two', $shared, $own) }, qr/has no manager/, 'nor one of an earlier release';
     plugin->volume_snapshot($shared, 'two', $own, 'adopted');
     is_deeply $volids->('one'), [], 'a disk without a manager belongs to the first storage that uses it';

@@ -323,7 +323,8 @@ sub alloc_image ($class, $storeid, $scfg, $vmid, $format, $name, $kib, @) {
 # An "unused" entry proves nothing, because a rescan makes one for each listed disk with the guest's number.
 my sub is_attached ($storeid, $volname) {
     my (undef, $name, $owner) = __PACKAGE__->parse_volname($volname);
-    my $entry = qr{^(?!unused)\w+:[ ](?:.*[,=])?\Q$storeid\E:(?:$NAME/)?\Q$name\E(?![^,\n])}m;
+    my $disk = qr{\Q$storeid\E:(?:$NAME/)?\Q$name\E};
+    my $entry = qr{^(?!unused)\w+:[ ](?:.*[,=])?$disk(?![^,\n])}m;
     return any { PVE::Tools::file_get_contents($_) =~ $entry } glob "'$NODES_DIRECTORY'/*/*/$owner.conf";
 }
 

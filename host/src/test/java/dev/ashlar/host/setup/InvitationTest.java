@@ -59,4 +59,12 @@ class InvitationTest {
         refusal(STORED.substring(0, 90) + "AAAA" + STORED.substring(94)).contains("damaged"));
     assertTrue(refusal(STORED.replace("-1:", "-2:")).contains("newer release"));
   }
+
+  @Test
+  void storedTimeOfIssueIsRead() throws Exception {
+    String stored =
+        "ashlar-invitation-1:H4sIAAAAAAACA8tLzE21zcgvLjHiKkhNLSq25UrNSy6qLChJTbFNS8wpTuXKLC4uBXIMLQwQgAsAdamtuTcAAAA=.";
+    assertEquals(
+        1_800_000_000_000L, read(stored.getBytes(StandardCharsets.UTF_8)).issued().toEpochMilli());
+  }
 }
