@@ -65,9 +65,11 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
       return null;
     }
     Deque<String> key = new ArrayDeque<>(names);
-    int levels = 0;
-    for (InodeRow at = c.inode(directory); at != null; at = c.inode(at.parent())) {
-      Inodes.requireDepth(c, levels++);
+    // No key has more names than this, so a bucket further up cannot have the entry as an object.
+    int maxNames = ObjectRequest.MAX_KEY_BYTES;
+    for (InodeRow at = c.inode(directory);
+        at != null && key.size() <= maxNames;
+        at = c.inode(at.parent())) {
       if (c.bytes(Inodes.xattrKey(at.attr().inode(), BucketXattrs.VERSIONING)) != null) {
         return new VersionedKey(c, at.attr().inode(), List.copyOf(key));
       }
