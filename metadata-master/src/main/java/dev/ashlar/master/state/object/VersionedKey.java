@@ -66,7 +66,7 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
     }
     Deque<String> key = new ArrayDeque<>(names);
     // No key has more names than this, so a bucket further up cannot have the entry as an object.
-    int maxNames = ObjectRequest.MAX_KEY_BYTES;
+    int maxNames = ObjectRequest.MAX_KEY_BYTES / 2;
     for (InodeRow at = c.inode(directory);
         at != null && key.size() <= maxNames;
         at = c.inode(at.parent())) {
