@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
@@ -55,7 +56,7 @@ class GetPowerCutTest {
         Proxy.newProxyInstance(
             RemoteFiles.class.getClassLoader(),
             new Class<?>[] {RemoteFiles.class},
-            (_, method, arguments) ->
+            (proxy, method, arguments) ->
                 switch (method.getName()) {
                   case "resolve" ->
                       arguments[0].equals("/d")
@@ -63,7 +64,7 @@ class GetPowerCutTest {
                           : new MasterReply.Resolved(FILE, DIRECTORY.inode(), "f");
                   case "listCurrent" -> List.of(new MasterReply.Entry("f", FILE)).iterator();
                   case "reader" -> new OneByte();
-                  default -> throw new UnsupportedOperationException(method.getName());
+                  default -> InvocationHandler.invokeDefault(proxy, method, arguments);
                 });
   }
 
