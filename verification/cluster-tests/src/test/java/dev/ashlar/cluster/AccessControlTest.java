@@ -606,8 +606,9 @@ class AccessControlTest {
         () ->
             admin.admin().status().masters().stream()
                 .anyMatch(m -> m.name().equals(name) && !m.reachable()));
+    Path directory = cluster.credentials(name, IdentityRole.MASTER).directory();
     CertificateAuthority.open(dir.resolve("ca"))
-        .renew(cluster.credentials(name, IdentityRole.MASTER).directory(), Duration.ofDays(365));
+        .issue(PeerIdentity.of(name, IdentityRole.MASTER), directory);
     cluster.start();
   }
 
