@@ -555,6 +555,7 @@ class AccessControlTest {
               "security",
               "revoke",
               "laptop",
+              "--yes",
               "--credentials",
               admin.credentials().directory().toString())
           .mustSucceed();
