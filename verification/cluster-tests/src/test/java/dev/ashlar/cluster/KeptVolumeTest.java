@@ -183,6 +183,9 @@ class KeptVolumeTest extends StoreFixture {
     assertTrue(
         refused("volume rm managed --with-snapshots --manager two").contains("managed by one"));
     ashlar("volume unassign managed");
+    assertTrue(
+        refused("volume rm managed --with-snapshots --manager two").contains("has no manager"));
+    ashlar("volume assign managed two");
     ashlar("volume rm managed --with-snapshots --discard --manager two");
   }
 
