@@ -14,9 +14,11 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ExtentCommand;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
@@ -54,6 +56,7 @@ class SlowDiskWriteTest {
       throws IOException {
     Set<Long> slow = ConcurrentHashMap.newKeySet();
     Queue<CommittedChunk> committed = new ConcurrentLinkedQueue<>();
+    Set<Long> lastReported = ConcurrentHashMap.newKeySet();
     String name = way + mebibytes + slowDisks;
     byte[] content = FixtureFiles.bytes(mebibytes, mebibytes << 20);
     ClientConfig config = ClientConfig.of(cluster.address()).withMemoryBytes(16 << 20);
@@ -61,6 +64,10 @@ class SlowDiskWriteTest {
       client.intercept((request, forward) -> {
         if (request instanceof CommitFiles commit) {
           committed.addAll(commit.chunks());
+        }
+        if (request instanceof ExtentCommand.AllocateChunks allocate && allocate.detour() != null) {
+          lastReported.clear();
+          Arrays.stream(allocate.detour().slowDisks()).forEach(lastReported::add);
         }
         if (request instanceof ChunkRequest.WriteBlock write && write.seal()
             || request instanceof ChunkRequest.SealBlock) {
@@ -89,11 +96,14 @@ class SlowDiskWriteTest {
       }
       assertEquals(slowDisks, slow.size());
       assertFalse(committed.isEmpty());
-      // On a busy machine, other disks are slow too, and can use up a chunk's three detours.
-      boolean hasUsedAllDetours = fs.stats().restartedChunks() >= 3;
+      if (slowDisks > 1) {
+        assertTrue(lastReported.containsAll(slow), lastReported + " lacks one of " + slow);
+      }
+      // On a busy machine, so many other disks can be slow that none is free.
+      boolean wereOthersSlow = !slow.containsAll(lastReported);
       for (CommittedChunk chunk : List.copyOf(committed)) {
         int stored = Long.bitCount(chunk.onMember() | chunk.onReplacement());
-        assertTrue(stored == chunk.roots().length || hasUsedAllDetours, stored + " blocks");
+        assertTrue(stored == chunk.roots().length || wereOthersSlow, stored + " blocks");
       }
       ByteBuffer read = ByteBuffer.allocate(content.length);
       try (FileReader reader = fs.reader("/" + name)) {

@@ -55,12 +55,19 @@ public final class ServerHealth {
 
   private static final long NO_DETOUR_NS = 1_000 * MS;
 
+  /**
+   * How long a disk is avoided after a write has found a detour around it. That outlasts the
+   * write's further detours and attempts, which would otherwise return to the disk.
+   */
+  private static final long DETOURED_NS = 10_000 * MS;
+
   private record NoDetour(long[] slowDisks, long atNs) {}
 
   private final Map<String, Backoff> failedServers = new ConcurrentHashMap<>();
   private final Map<String, Long> refusedBatchNs = new ConcurrentHashMap<>();
   private final Map<Long, Disk> disks = new ConcurrentHashMap<>();
   private final Map<Policy, NoDetour> noDetours = new ConcurrentHashMap<>();
+  private final Map<Long, Long> detouredNs = new ConcurrentHashMap<>();
   private final LongSupplier nanoClock;
   private volatile Set<Long> ailing = Set.of();
 
@@ -181,11 +188,33 @@ public final class ServerHealth {
   public long[] avoidedDisks() {
     long nowNs = nanoClock.getAsLong();
     return disks.entrySet().stream()
-        .filter(disk -> disk.getValue().backoff.avoided(nowNs))
+        .filter(disk -> disk.getValue().backoff.avoided(nowNs) || isDetoured(disk.getKey(), nowNs))
         .mapToLong(Map.Entry::getKey)
         .sorted()
         .limit(ExtentCommand.Detour.MAX_DISKS)
         .toArray();
+  }
+
+  private boolean isDetoured(long disk, long nowNs) {
+    Long sinceNs = detouredNs.get(disk);
+    return sinceNs != null && nowNs - sinceNs < DETOURED_NS;
+  }
+
+  /** Records that other disks can stand in for those that have just failed or were too slow. */
+  public void recordDetour() {
+    long nowNs = nanoClock.getAsLong();
+    disks.forEach((id, disk) -> {
+      if (disk.backoff.avoided(nowNs)) {
+        detouredNs.put(id, nowNs);
+      }
+    });
+  }
+
+  /** Ends the effect of {@link #recordDetour}. Returns whether fewer disks are avoided now. */
+  public boolean forgetDetours() {
+    int before = avoidedDisks().length;
+    detouredNs.clear();
+    return avoidedDisks().length < before;
   }
 
   /** Records that the leader has no whole placement group of a policy without these disks. */
@@ -204,7 +233,9 @@ public final class ServerHealth {
   /** Whether the disk or its server has failed moments ago. */
   public boolean isAvoided(BlockPlace place) {
     long nowNs = nanoClock.getAsLong();
-    return disk(place).backoff.avoided(nowNs) || failed(place.server()).avoided(nowNs);
+    return disk(place).backoff.avoided(nowNs)
+        || isDetoured(place.disk(), nowNs)
+        || failed(place.server()).avoided(nowNs);
   }
 
   /**

@@ -184,6 +184,15 @@ public final class ChunkAllocator implements AutoCloseable {
 
   /** Implements {@link ChunkPlaces#findDetour}. */
   @Nullable ChunkPlace allocateDetour(Policy policy, long failedGroup) throws AshlarException {
+    ChunkPlace place = requestDetour(policy, failedGroup);
+    // A disk that was slow a while ago is better than none.
+    return place == null && services.writeHealth().forgetDetours()
+        ? requestDetour(policy, failedGroup)
+        : place;
+  }
+
+  private @Nullable ChunkPlace requestDetour(Policy policy, long failedGroup)
+      throws AshlarException {
     ServerHealth health = services.writeHealth();
     long[] slowDisks = health.avoidedDisks();
     if (health.hasNoDetour(policy, slowDisks)) {
@@ -195,12 +204,14 @@ public final class ChunkAllocator implements AutoCloseable {
           submit(request, new int[0], new ExtentCommand.Detour(slowDisks)).getFirst();
       if (place.blocks().stream()
           .allMatch(block -> block.reachable() && !health.isAvoided(block))) {
+        health.recordDetour();
         return place;
       }
       discard(request);
     } catch (AshlarException e) {
       Optional<Policy> offered = NarrowPolicy.offeredBy(e);
       if (offered.isPresent() && mayNarrow()) {
+        health.recordDetour();
         throw e;
       }
       if (offered.isPresent()) {

@@ -61,6 +61,7 @@ final class ChunkSender implements AutoCloseable {
   private final Policy policy;
   private final ChunkPlaces places;
   private final StripeCoder coder;
+  private final WriteErrors errors;
   private final Mailbox<BlockStream.Send> mailbox;
   private final List<ChunkWrite> inFlight = new ArrayList<>();
   private final TreeMap<Integer, CommittedChunk> sealed = new TreeMap<>();
@@ -76,6 +77,7 @@ final class ChunkSender implements AutoCloseable {
     this.mailbox = new Mailbox<>(services.world());
     this.policy = policy;
     this.places = places;
+    this.errors = new WriteErrors(name, policy);
     this.coder = new StripeCoder(policy, services.codes().of(policy));
   }
 
@@ -398,7 +400,7 @@ final class ChunkSender implements AutoCloseable {
         avoidGroupOf(chunk);
         places.requireReplacement(chunk.index(), avoidedGroups());
       }
-      throw dataEvictedError(chunk, failures);
+      throw errors.dataEvicted(chunk, failures);
     }
     long kept = chunk.keptBytes();
     List<StripeBatch> batches = List.copyOf(chunk.batches());
@@ -413,7 +415,7 @@ final class ChunkSender implements AutoCloseable {
           !isPlaced || chunk.hasTooFewBlocks();
           isPlaced = true) {
         if (chunk.restarts() >= MAX_RESTARTS && (full != null || waitedLongEnough(chunk))) {
-          throw full != null ? noSpaceError(chunk, full) : tooFewServersError(chunk, failures);
+          throw full != null ? errors.noSpace(chunk, full) : errors.tooFewServers(chunk, failures);
         }
         place(chunk);
       }
@@ -458,7 +460,7 @@ final class ChunkSender implements AutoCloseable {
           chunk.supersede();
         }
         if (!chunk.decodable()) {
-          throw unrecoverableError(chunk);
+          throw errors.unrecoverable(chunk);
         }
         if (chunk.ended() && chunk.hasTooFewBlocks()) {
           inFlight.remove(chunk);
@@ -533,71 +535,6 @@ final class ChunkSender implements AutoCloseable {
     List<BlockPlace> disks = place.blocks().stream().filter(BlockPlace::reachable).toList();
     long healthy = disks.size() - disks.stream().filter(services.writeHealth()::isAvoided).count();
     return disks.size() >= policy.minimumBlocks() && healthy < policy.minimumBlocks();
-  }
-
-  private AshlarException noSpaceError(ChunkWrite chunk, String full) {
-    return new AshlarException(
-        ErrorCode.NO_SPACE,
-        "No space for chunk "
-            + chunk.index()
-            + " of "
-            + name
-            + " (see 'ashlar health' for the holders of the space): "
-            + full);
-  }
-
-  private AshlarException tooFewServersError(ChunkWrite chunk, String failures) {
-    return new AshlarException(
-        ErrorCode.UNAVAILABLE,
-        "Too few chunk servers accepted chunk "
-            + chunk.index()
-            + " of "
-            + name
-            + " (it needs "
-            + policy.minimumBlocks()
-            + " blocks of "
-            + policy.width()
-            + "): "
-            + failures
-            + ". Check the servers with 'ashlar status'. If they are up, a firewall may block this host's connections to their ports, which 'ashlar doctor' tests. Then write it again");
-  }
-
-  /** The error for an abandoned chunk that is not in memory and cannot be read back either. */
-  AshlarException unrecoverableError(ChunkWrite chunk) {
-    return dataEvictedError(chunk, chunk.describeFailures());
-  }
-
-  /** The error to report if the data is not written again: NO_SPACE if full disks caused it. */
-  static AshlarException finalError(AshlarException failure) {
-    return failure.code() == ErrorCode.CONFLICT
-            && failure.getCause() instanceof AshlarException cause
-            && cause.code() == ErrorCode.NO_SPACE
-        ? cause
-        : failure;
-  }
-
-  /** CONFLICT tells the caller that the staged data is gone and must be written again. */
-  private AshlarException dataEvictedError(ChunkWrite chunk, String failures) {
-    String full = chunk.full();
-    if (full != null) {
-      return new AshlarException(
-          ErrorCode.CONFLICT,
-          "No space was left for "
-              + name
-              + " on the disks that it was being written to ("
-              + full
-              + "). Other disks may have space: write it again",
-          noSpaceError(chunk, full));
-    }
-    return new AshlarException(
-        ErrorCode.CONFLICT,
-        "Too many chunk servers failed while chunk "
-            + chunk.index()
-            + " of "
-            + name
-            + " was written, and its first bytes are no longer in memory to send them elsewhere: "
-            + failures
-            + ". Write it again");
   }
 
   /**

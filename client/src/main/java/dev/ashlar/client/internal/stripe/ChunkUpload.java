@@ -129,7 +129,7 @@ public final class ChunkUpload implements ChunkPlaces {
         if (narrower.isPresent()) {
           code = narrower.get(); // each offer needs less than the last, and one may be declined
         } else if (e.code() != ErrorCode.CONFLICT || attempt++ == MAX_ATTEMPTS) {
-          throw ChunkSender.finalError(e);
+          throw WriteErrors.finalError(e);
         }
       }
     }

@@ -372,7 +372,7 @@ public final class ContentWriter implements AutoCloseable {
       if (e.code() != ErrorCode.DATA_LOST && e.code() != ErrorCode.DATA_AWAY) {
         throw e;
       }
-      AshlarException failure = sender.unrecoverableError(rest);
+      AshlarException failure = new WriteErrors(name, policy).unrecoverable(rest);
       failure.addSuppressed(e);
       throw failure;
     }

@@ -88,6 +88,26 @@ class SessionPartsTest {
     assertFalse(health.isAvoided(SSD));
   }
 
+  /** Otherwise a write's second detour, or its next attempt, could return to the first disk. */
+  @Test
+  void diskWithADetourIsAvoidedBeyondItsBackoff() {
+    AtomicLong clock = new AtomicLong(5);
+    ServerHealth health = new ServerHealth(clock::get);
+    health.recordFailure(HARD_DISK, ErrorCode.TIMEOUT);
+    health.recordDetour();
+    clock.addAndGet(9_000 * MS);
+    health.recordFailure(SSD, ErrorCode.TIMEOUT);
+    health.recordDetour();
+    assertTrue(health.isAvoided(HARD_DISK));
+    assertEquals(2, health.avoidedDisks().length);
+    clock.addAndGet(3_000 * MS);
+    assertFalse(health.isAvoided(HARD_DISK));
+    assertTrue(health.isAvoided(SSD));
+    assertTrue(health.forgetDetours());
+    assertFalse(health.isAvoided(SSD));
+    assertFalse(health.forgetDetours());
+  }
+
   /** Otherwise all readers would wait for it whenever its backoff ends. */
   @Test
   void unresponsiveServerIsProbedByOneReaderAtATime() {
