@@ -8,6 +8,7 @@ import dev.ashlar.client.Owner;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.StoredAcl;
 import dev.ashlar.files.FileOption.Kind;
+import dev.ashlar.files.internal.DefaultPolicyChanges;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
@@ -78,7 +79,11 @@ final class AtomicWrite extends OutputStream {
       try (AtomicWrite out = new AtomicWrite(session, path, writer)) {
         content.accept(out);
       }
-      Attr attr = session.callInterruptibly(path, () -> writer.commit(commitOptions(options)));
+      DefaultPolicyChanges policies = new DefaultPolicyChanges(session.client());
+      Attr attr =
+          session.callInterruptibly(
+              path,
+              () -> writer.commit(policies.withChoice(commitOptions(options), stage.policy())));
       boolean isEpoch = options.get(Kind.MODIFIED, Long.class).equals(Optional.of(0L));
       return new FileStatus(
           path.toString(),

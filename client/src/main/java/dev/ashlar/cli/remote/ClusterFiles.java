@@ -16,6 +16,7 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.client.ProgressListener;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.VolumeGuard;
+import dev.ashlar.files.internal.DefaultPolicyChanges;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -23,7 +24,6 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Modes;
-import dev.ashlar.protocol.internal.OutgrownPolicies;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.MasterReply;
@@ -121,12 +121,10 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   }
 
   @Override
-  public Attr commit(FileWriter writer, @Nullable FileAttributes wanted, boolean hasChosenPolicy)
+  public Attr commit(FileWriter writer, @Nullable FileAttributes wanted, String chosenPolicy)
       throws AshlarException {
-    CommitOptions options = CommitOptions.DEFAULT;
-    if (hasChosenPolicy && fs.featureLevel() >= FeatureLevel.CHOSEN_POLICIES) {
-      options = options.withXattr(OutgrownPolicies.CHOSEN_XATTR, new byte[] {1});
-    }
+    CommitOptions options =
+        new DefaultPolicyChanges(fs).withChoice(CommitOptions.DEFAULT, chosenPolicy);
     if (wanted == null) {
       return writer.commit(options);
     }

@@ -59,8 +59,7 @@ public interface RemoteFiles extends RemoteNames {
   /**
    * Commits a file, which was staged with their mode, with as many of its attributes as allowed.
    */
-  default Attr commit(
-      FileWriter writer, @Nullable FileAttributes attributes, boolean hasChosenPolicy)
+  default Attr commit(FileWriter writer, @Nullable FileAttributes attributes, String chosenPolicy)
       throws AshlarException {
     return writer.commit();
   }

@@ -393,7 +393,7 @@ public final class Put {
   private Attr commit(FileWriter writer, Place place, @Nullable FileAttributes given)
       throws IOException {
     files.protectVolumes(place.parent(), place.name());
-    return files.commit(writer, given, !stage.policy().isEmpty());
+    return files.commit(writer, given, stage.policy());
   }
 
   private static void awaitSignal(Place place) throws IOException {

@@ -1,8 +1,10 @@
 package dev.ashlar.files.internal;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.CommitOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.OutgrownPolicies;
 import dev.ashlar.protocol.message.Attr;
@@ -11,6 +13,17 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads and writes the {@link OutgrownPolicies} of a cluster. */
 public record DefaultPolicyChanges(AshlarFileSystem fs) {
+  /**
+   * Lets the commit of a new file record that its policy follows no default.
+   *
+   * @param chosen the policy that the user has asked for, or empty
+   */
+  public CommitOptions withChoice(CommitOptions options, String chosen) throws AshlarException {
+    return chosen.isEmpty() || fs.featureLevel() < FeatureLevel.CHOSEN_POLICIES
+        ? options
+        : options.withXattr(OutgrownPolicies.CHOSEN_XATTR, new byte[] {1});
+  }
+
   /** Call it before the default changes. Until then, the record has no effect. */
   public void announce(String policy) throws AshlarException {
     String present = fs.statfs().policy();

@@ -6,6 +6,7 @@ import dev.ashlar.client.CommitOptions;
 import dev.ashlar.client.FileRange;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.files.internal.DefaultPolicyChanges;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -210,6 +211,9 @@ final class Target {
         lock.equals(ObjectLock.NONE)
             ? options
             : options.withXattr(ObjectLock.XATTR, lock.toBytes());
+    if (!isDirectory()) {
+      all = new DefaultPolicyChanges(storage.fs()).withChoice(all, policy);
+    }
     if (isPublic) {
       all = all.withXattr(Xattrs.ACL, Acls.PUBLIC);
     }

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.files.AshlarFiles;
+import dev.ashlar.files.FileOption;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -31,10 +33,13 @@ class DefaultPolicyTest {
     Files.write(dir.resolve("file"), content);
     try (LocalCluster cluster = LocalCluster.embedded(3, "mirror-2", Map.of());
         AshlarFileSystem fs = cluster.connect()) {
+      run(cluster, "policy default mirror-1 --force").mustSucceed();
+      run(cluster, "mkdir -p /a/b").mustSucceed();
+      try (AshlarFiles files = AshlarFiles.connect(cluster.address())) {
+        var _ = files.create("/a/api", content, FileOption.policy("mirror-1"));
+      }
       for (String line :
           List.of(
-              "policy default mirror-1 --force",
-              "mkdir -p /a/b",
               "put DIR/file /a/b/plain",
               "put DIR/file /a/put --policy mirror-1",
               "put DIR/file /a/set",
@@ -58,7 +63,8 @@ class DefaultPolicyTest {
               return file.attr().policy().equals("rs-2-1") && file.usage().foreignBytes() == 0;
             });
       }
-      for (String path : List.of("/a/put", "/a/set", "/scratch/below", "/.volumes/chosen")) {
+      for (String path :
+          List.of("/a/api", "/a/put", "/a/set", "/scratch/below", "/.volumes/chosen")) {
         assertEquals("mirror-1", fs.resolve(path).attr().policy(), path);
       }
       run(cluster, "volume export plain@s DIR/back").mustSucceed();
