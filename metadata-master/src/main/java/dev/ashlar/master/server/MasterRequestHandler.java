@@ -152,6 +152,11 @@ final class MasterRequestHandler implements RpcHandler {
   }
 
   private void route(RpcRequest r, MasterRequest request, MasterNode node) throws AshlarException {
+    Leader leader = node.leadership().leader();
+    PeerIdentity sender = r.identity();
+    if (leader != null && sender != null) {
+      leader.credentials().note(sender);
+    }
     if (request instanceof MasterRequest.GetStatus) {
       pooled(r, () -> new MasterReply.StatusReply(node.status().of(node.leadership().leader())));
       return;
@@ -184,19 +189,15 @@ final class MasterRequestHandler implements RpcHandler {
                   .read(t -> QueryDispatcher.staleQuery(stale, t, Authorizer.restricted(r))));
       return;
     }
-    Leader leader = node.leadership().leader();
     if (leader == null) {
       notLeader(r, node);
       return;
     }
-    PeerIdentity sender = r.identity();
-    if (sender != null) {
-      leader.credentials().note(sender);
-      if ((sender.role() == IdentityRole.CLIENT || sender.role() == IdentityRole.REPLICATION)
-          && leader.laterChanges().isComparing()) {
-        throw new AshlarException(
-            ErrorCode.RETRY, "The restored masters are still looking for later revocations");
-      }
+    if (sender != null
+        && (sender.role() == IdentityRole.CLIENT || sender.role() == IdentityRole.REPLICATION)
+        && leader.laterChanges().isComparing()) {
+      throw new AshlarException(
+          ErrorCode.RETRY, "The restored masters are still looking for later revocations");
     }
     Authorizer.checkSession(r, request, node.metadata());
     switch (request) {
