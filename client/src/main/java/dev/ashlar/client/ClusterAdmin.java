@@ -23,6 +23,7 @@ import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.JournalRequest;
+import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -246,6 +247,15 @@ public final class ClusterAdmin {
         .query(
             new SecurityRequest.Revoke(name, services.world().wallMs()),
             SecurityReply.Revocations.class)
+        .entries()
+        .getFirst();
+  }
+
+  /** Revokes a host's certificates up to a time of issue, unless another host has its name. */
+  public SecurityReply.Revocation revoke(KnownHost host, long issuedUntilMs)
+      throws AshlarException {
+    return masters
+        .query(new SecurityRequest.RevokeHost(host, issuedUntilMs), SecurityReply.Revocations.class)
         .entries()
         .getFirst();
   }

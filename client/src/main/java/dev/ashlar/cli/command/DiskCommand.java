@@ -132,7 +132,7 @@ public final class DiskCommand extends LifecycleCommand {
         Sizes.human(d.usedBytes()),
         Sizes.human(d.capacityBytes()),
         Long.toString(d.blocks()),
-        notes(ssd ? "ssd" : "", progress(d.drain()), d.note()));
+        notes(ssd ? "ssd" : "", Drains.progress(d.drain()), d.note()));
   }
 
   @Override

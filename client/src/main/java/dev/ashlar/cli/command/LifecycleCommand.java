@@ -1,7 +1,5 @@
 package dev.ashlar.cli.command;
 
-import dev.ashlar.cli.Durations;
-import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
@@ -25,12 +23,10 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.commons.cli.Option;
-import org.jspecify.annotations.Nullable;
 
 /** Base of {@code ashlar server} and {@code ashlar disk}: lists, changes state, awaits drains. */
 abstract class LifecycleCommand extends CompoundCommand {
   private static final Duration DEFAULT_MAINTENANCE = Duration.ofHours(1);
-  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
   static final Option FORCE =
       CommandOptions.flag("force", "skip the safety checks, even if data becomes unreadable");
@@ -104,7 +100,11 @@ abstract class LifecycleCommand extends CompoundCommand {
           .lines()
           .forEach(line -> printLine(in, line));
       if (in.has("wait") || in.has("timeout")) {
-        awaitDrain(in, connection, target, timeout);
+        Drains.await(
+            target,
+            () -> drainOf(connection.fs().admin().inventory(), target),
+            timeout,
+            line -> printLine(in, line));
       }
     }
   }
@@ -140,52 +140,6 @@ abstract class LifecycleCommand extends CompoundCommand {
               + Sizes.human(inventory.movement().pendingBytes())
               + ") for drains and rebalancing");
     }
-  }
-
-  private void awaitDrain(Invocation in, Connection connection, String target, Duration timeout)
-      throws IOException, InterruptedException {
-    long startNs = System.nanoTime();
-    String shown = "";
-    while (true) {
-      Inventory.Drain drain =
-          drainOf(connection.fs().admin().inventory(), target)
-              .orElseThrow(() -> new FailedException("The drain of " + target + " was cancelled"));
-      String progress = progress(drain);
-      if (!progress.equals(shown)) {
-        printLine(in, target + ": " + progress);
-        shown = progress;
-      }
-      if (drain.finished()) {
-        return;
-      }
-      if (Duration.ofNanos(System.nanoTime() - startNs).compareTo(timeout) >= 0) {
-        throw new FailedException(
-            "The drain of "
-                + target
-                + " has not finished after "
-                + Durations.human(timeout)
-                + " and continues in the background");
-      }
-      Thread.sleep(POLL_INTERVAL);
-    }
-  }
-
-  static String progress(Inventory.@Nullable Drain drain) {
-    if (drain == null) {
-      return "";
-    }
-    if (drain.finished()) {
-      return "empty, safe to remove";
-    }
-    long percent =
-        drain.totalBlocks() == 0
-            ? 100
-            : 100 * (drain.totalBlocks() - drain.remainingBlocks()) / drain.totalBlocks();
-    String moved = percent + "% of " + drain.totalBlocks() + " blocks moved";
-    if (!drain.blockedBy().isEmpty()) {
-      return moved + ", blocked: " + drain.blockedBy();
-    }
-    return drain.remainingBlocks() == 0 ? moved + ", waiting for any writes in progress" : moved;
   }
 
   static String notes(String... parts) {

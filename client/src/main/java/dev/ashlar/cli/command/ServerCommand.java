@@ -75,7 +75,7 @@ final class ServerCommand extends LifecycleCommand {
         Integer.toString(s.disks()),
         Sizes.human(s.usedBytes()),
         Sizes.human(s.capacityBytes()),
-        notes(progress(s.drain()), maintenance));
+        notes(Drains.progress(s.drain()), maintenance));
   }
 
   @Override

@@ -216,7 +216,10 @@ public final class FeatureLevel {
   /** A change of a name can depend on the inode that it names, and on a lease. */
   public static final int GUARDED_CHANGES = 8;
 
-  /** The acceptance and the purge of a recovery name the backup that they apply to. */
+  /** The drain, the removal and the revocation of a host can depend on its disks. */
+  public static final int GUARDED_HOSTS = 8;
+
+  /** An acceptance and a purge name the recovery that they apply to. */
   public static final int GUARDED_RECOVERY = 8;
 
   /** An NBD gateway without credentials needs --insecure to open a cluster to the network. */

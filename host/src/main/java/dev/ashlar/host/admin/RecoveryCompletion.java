@@ -80,7 +80,7 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
                   .call(() ->
                       decide(
                           begun,
-                          new RecoveryRequest.AcceptRecovery(begun.backupTimeMs()),
+                          new RecoveryRequest.AcceptRecovery(begun),
                           new RecoveryRequest.Accept()))
                   .replace(
                       ". Blocks that the metadata does not know are kept until 'ashlar metadata purge'",
@@ -89,7 +89,9 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
     } else if (begun.retaining()) {
       beforeAccept.require("Delete the blocks that the metadata does not know?");
     }
-    String obstacle = state().retaining() ? tryPurge(begun) : "";
+    RecoveryReply.State accepted = state();
+    accepted.requireRecoveryOf(begun);
+    String obstacle = accepted.retaining() ? tryPurge(accepted) : "";
     print(
         obstacle.isEmpty()
             ? "The cluster is writable, and all its files are complete."
@@ -133,9 +135,7 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
     }
     replaceRecoveredBackup();
     return decide(
-        begun,
-        new RecoveryRequest.PurgeRecovery(begun.backupTimeMs(), force),
-        new RecoveryRequest.Purge(force));
+        begun, new RecoveryRequest.PurgeRecovery(begun, force), new RecoveryRequest.Purge(force));
   }
 
   /** Below feature level 8, a query just before the plain request checks the condition. */
@@ -143,7 +143,7 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
       throws AshlarException {
     boolean mastersCheck = fs.featureLevel() >= FeatureLevel.GUARDED_RECOVERY;
     if (!mastersCheck) {
-      state().requireRecoveryOf(begun.backupTimeMs());
+      state().requireRecoveryOf(begun);
     }
     return fs.admin().recovery(mastersCheck ? guarded : plain, MasterReply.Text.class).text();
   }

@@ -283,11 +283,14 @@ public final class SecurityCommand extends CompoundCommand {
         confirmUnknown(in, name);
       }
       Instant until = Instant.ofEpochMilli(admin.revoke(name).issuedUntilMs());
-      print(in, "Revoked all certificates issued for '" + name + "' until " + until + ".");
-      print(
-          in,
-          "They stay revoked if they are renewed. To use the name again, issue new credentials.");
+      describeRevocation(name, until).forEach(line -> print(in, line));
     }
+  }
+
+  public static List<String> describeRevocation(String name, Instant until) {
+    return List.of(
+        "Revoked all certificates issued for '" + name + "' until " + until + ".",
+        "They stay revoked if they are renewed. To use the name again, issue new credentials.");
   }
 
   private static boolean isUnknown(ClusterAdmin admin, String name) throws AshlarException {

@@ -208,14 +208,15 @@ final class Cluster implements AutoCloseable {
   }
 
   void beginMaintenance(String server, Duration duration) throws IOException {
-    masters.administer(
-        "server-maintenance", List.of(server, Long.toString(duration.toMillis()), "force"));
+    var _ =
+        masters.administer(
+            "server-maintenance", List.of(server, Long.toString(duration.toMillis()), "force"));
   }
 
   /** Without maintenance, the same request would end a drain. */
   void endMaintenance(String server) throws IOException {
     if (server(server).filter(known -> known.maintenanceLeftMs() > 0).isPresent()) {
-      masters.administer("server-resume", List.of(server));
+      var _ = masters.administer("server-resume", List.of(server));
     }
   }
 
@@ -314,7 +315,9 @@ final class Cluster implements AutoCloseable {
           && DiskHome.exists(disk.path())) { // it may have been removed earlier
         var _ =
             Calls.attempt(
-                () -> masters.administer("disk-resume", List.of(server + ":" + disk.path())),
+                () -> {
+                  var _ = masters.administer("disk-resume", List.of(server + ":" + disk.path()));
+                },
                 ErrorCode.NOT_FOUND);
       }
     }

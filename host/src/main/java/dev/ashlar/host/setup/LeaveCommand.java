@@ -10,7 +10,6 @@ import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.KnownMasters;
 import dev.ashlar.cli.remote.HostDefaults;
-import dev.ashlar.host.admin.SecurityCommand;
 import dev.ashlar.host.notify.RunningNotifier;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -21,12 +20,10 @@ import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 
@@ -99,6 +96,7 @@ public final class LeaveCommand extends DescribedCommand {
   }
 
   private void retire(Plan plan, Cluster cluster, String name, boolean local) throws IOException {
+    LeavingHost leaver = LeavingHost.find(cluster, name);
     Quorum quorum = new Quorum(cluster);
     Optional<Inventory.Server> server = cluster.server(name);
     // A line "NAME ADDRESS" for each host that the cluster may forget before it is fully retired.
@@ -127,7 +125,6 @@ public final class LeaveCommand extends DescribedCommand {
           name
               + " is the last host, and has the only copy of all data. To give that up, add --force");
     }
-    Set<String> disks = diskIds(cluster, name);
     if (!local) {
       plan.add(
           "Note that " + name + " is leaving",
@@ -137,17 +134,10 @@ public final class LeaveCommand extends DescribedCommand {
           });
     }
     if (server.isPresent() && server.get().state().equals("up")) {
-      plan.add(
-          "Move the data of " + name + " to the other hosts",
-          () -> {
-            requireSameHost(cluster, name, disks);
-            cluster.run("server", "drain", name, "--wait");
-          });
+      plan.add("Move the data of " + name + " to the other hosts", leaver::drain);
     } else if (server.isPresent()) {
       // This comes first, because the leader refuses it if data would be lost.
-      plan.add(
-          "Give up the disks of " + name + ", and rebuild their data",
-          () -> remove(cluster, name, disks));
+      plan.add("Give up the disks of " + name + ", and rebuild their data", leaver::remove);
     }
     master.ifPresent(
         member -> plan.add("Retire the master " + member.name(), () -> quorum.retire(member)));
@@ -155,38 +145,12 @@ public final class LeaveCommand extends DescribedCommand {
       plan.add(
           "Revoke the credentials of " + name,
           () -> {
-            requireSameHost(cluster, name, disks);
-            cluster.run(new SecurityCommand(), "revoke", name, "--yes");
+            leaver.revoke();
             host.edit(leaving, isNote);
           });
     }
     if (server.isPresent() && server.get().state().equals("up")) {
-      plan.add("Remove the server " + name, () -> remove(cluster, name, disks));
-    }
-  }
-
-  private static void remove(Cluster cluster, String name, Set<String> disks)
-      throws UsageException, IOException, InterruptedException {
-    requireSameHost(cluster, name, disks);
-    cluster.run("server", "remove", name);
-  }
-
-  private static Set<String> diskIds(Cluster cluster, String name) throws IOException {
-    return cluster.disksOf(name).stream()
-        .filter(disk -> !disk.mode().equals("removed"))
-        .map(Inventory.Disk::id)
-        .collect(Collectors.toSet());
-  }
-
-  /** A host's name can be used again, but the id of a disk cannot. */
-  private static void requireSameHost(Cluster cluster, String name, Set<String> disks)
-      throws IOException {
-    Set<String> present = diskIds(cluster, name);
-    if (!present.isEmpty() && Collections.disjoint(present, disks)) {
-      throw new FailedException(
-          "Another host has joined as "
-              + name
-              + " since this command began, and it stays: see 'ashlar server list'");
+      plan.add("Remove the server " + name, leaver::remove);
     }
   }
 

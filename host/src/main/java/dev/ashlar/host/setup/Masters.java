@@ -12,6 +12,7 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorReply;
 import java.io.IOException;
@@ -49,7 +50,14 @@ interface Masters extends AutoCloseable {
   /** Describes the recoveries of a chunk server's disks; empty if it has none or is silent. */
   String diskProgress(String serverAddress);
 
-  void administer(String action, List<String> arguments) throws IOException;
+  /** Returns the leader's message. */
+  String administer(String action, List<String> arguments) throws IOException;
+
+  /** A time of issue that covers the present credentials of a name, whichever clock is ahead. */
+  long issuedUntilMs(String name) throws IOException;
+
+  /** Returns the time of issue up to which the name is revoked. It needs feature level 8. */
+  long revoke(KnownHost host, long issuedUntilMs) throws IOException;
 
   void backUp(Consumer<String> warnings) throws IOException;
 

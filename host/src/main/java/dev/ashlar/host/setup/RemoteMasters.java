@@ -33,10 +33,12 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
+import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
@@ -166,8 +168,21 @@ record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Mas
   }
 
   @Override
-  public void administer(String action, List<String> arguments) throws IOException {
-    var _ = fs.admin().administer(action, arguments);
+  public String administer(String action, List<String> arguments) throws IOException {
+    return fs.admin().administer(action, arguments);
+  }
+
+  @Override
+  public long issuedUntilMs(String name) throws IOException {
+    return fs.admin().seenCredentials().stream()
+        .filter(seen -> seen.name().equals(name))
+        .mapToLong(SecurityReply.SeenCredential::issuedMs)
+        .reduce(System.currentTimeMillis(), Math::max);
+  }
+
+  @Override
+  public long revoke(KnownHost host, long issuedUntilMs) throws IOException {
+    return fs.admin().revoke(host, issuedUntilMs).issuedUntilMs();
   }
 
   @Override

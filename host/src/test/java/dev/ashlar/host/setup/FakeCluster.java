@@ -21,7 +21,9 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MonitorReply;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -47,6 +49,7 @@ import java.util.function.Consumer;
  * progress ADDR   of the disks that the chunk server at this address is opening
  * away            if a silent disk has the last copy of a chunk
  * new-leader      if no heartbeat has arrived since an election; health waits for them
+ * old-level       if the cluster has not been upgraded yet
  * maintenance HOST, revoked HOST, policy, backup, held
  * </pre>
  *
@@ -195,7 +198,7 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
 
   @Override
   public int featureLevel() throws AshlarException {
-    return features().level();
+    return features().level() - (facts().containsKey("old-level") ? 1 : 0);
   }
 
   @Override
@@ -216,8 +219,19 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
   }
 
   private void change(String key, String value) throws AshlarException {
+    change(null, key, value);
+  }
+
+  private void change(KnownHost host, String key, String value) throws AshlarException {
     assertFalse(isHeld(), "the cluster is read-only");
     machine.effect(key + " = " + value);
+    if (host != null
+        && host.isReplacedBy(
+            machine.all("disk " + host.name()).keySet().stream()
+                .map(path -> diskId(host.name(), path))
+                .toList())) {
+      throw new AshlarException(ErrorCode.CONFLICT, host.failure());
+    }
     facts().compute(key, (_, _) -> value);
   }
 
@@ -232,13 +246,36 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
   }
 
   @Override
-  public void administer(String action, List<String> arguments) throws AshlarException {
+  public String administer(String action, List<String> arguments) throws AshlarException {
+    String name = arguments.getFirst();
+    KnownHost host = KnownHost.of(new MasterRequest.Administer(action, arguments));
     switch (action) {
+      case "server-drain" -> change(host, "server " + name, "drained");
+      case "server-remove" -> {
+        boolean idle =
+            !machine.runs(name, Host.SERVER_UNIT)
+                || "drained".equals(facts().get("server " + name));
+        change(host, "server " + name, null);
+        assertTrue(idle);
+        facts().keySet().removeIf(key -> key.startsWith("disk " + name));
+      }
       case "server-maintenance" -> change("maintenance " + arguments.getFirst(), "");
       case "server-resume" -> change("maintenance " + arguments.getFirst(), null);
       case "disk-resume" -> change("disk " + arguments.getFirst().replace(':', ' '), "active");
       default -> throw new AssertionError("Not modelled: " + action);
     }
+    return "";
+  }
+
+  @Override
+  public long issuedUntilMs(String name) {
+    return 1;
+  }
+
+  @Override
+  public long revoke(KnownHost host, long issuedUntilMs) throws AshlarException {
+    change(host, "revoked " + host.name(), "");
+    return issuedUntilMs;
   }
 
   @Override
@@ -310,14 +347,6 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
         assertEquals(
             facts().containsValue("failed") ? "active" : "drained", facts().get(disk(operand)));
         change(disk(operand), "removed");
-      }
-      case "server drain" -> change("server " + operand, "drained");
-      case "server remove" -> {
-        assertTrue(
-            !machine.runs(operand, Host.SERVER_UNIT)
-                || facts().get("server " + operand).equals("drained"));
-        change("server " + operand, null);
-        facts().keySet().removeIf(key -> key.startsWith("disk " + operand));
       }
       case "masters add" -> addMember(operand);
       case "masters remove" -> change("member " + operand, null);

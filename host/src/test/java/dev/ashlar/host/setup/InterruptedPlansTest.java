@@ -269,17 +269,21 @@ class InterruptedPlansTest {
     assertFalse(voters().contains(dead));
   }
 
-  @Test
-  void pausedLeaveSparesANewHostOfTheSameName() throws Exception {
+  /** From level 8, the pause may also come after the command has sent its request. */
+  @ParameterizedTest
+  @CsvSource({"old-level, step", "latest, step", "latest, server h3", "latest, revoked h3"})
+  void pausedLeaveSparesANewHostOfTheSameName(String level, String pausedAt) throws Exception {
     joinFourHosts(false);
+    machine.facts.put(level, "");
     machine.facts.keySet().removeIf(key -> key.startsWith("running h3"));
     machine.beforeEffect =
-        _ -> {
-          if (machine.facts.remove("disk h3 /data") != null) {
-            machine.facts.put("disk h3 /new", "active");
+        effect -> {
+          if (effect.startsWith(pausedAt)) {
+            machine.facts.remove("disk h3 /data");
+            machine.facts.putAll(Map.of("server h3", "active", "disk h3 /new", "active"));
           }
         };
-    FailedException stop = assertThrows(FailedException.class, () -> machine.runAshlar("leave h3"));
+    IOException stop = assertThrows(IOException.class, () -> machine.runAshlar("leave h3"));
     assertTrue(stop.getMessage().contains("Another host has joined as h3"), stop::getMessage);
     assertEquals(Map.of(), machine.all("revoked"));
     assertEquals("active", machine.all("server").get("h3"));

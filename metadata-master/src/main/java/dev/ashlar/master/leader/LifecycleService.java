@@ -23,6 +23,7 @@ import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.MasterRequest;
 import java.time.Duration;
 import java.time.Instant;
@@ -79,10 +80,12 @@ public final class LifecycleService {
 
   /**
    * Runs an action. Its arguments are the target, for maintenance the milliseconds, and optionally
-   * "force".
+   * "force" and the condition of a {@link KnownHost}.
    */
   public String administer(MasterRequest.Administer request) throws AshlarException {
-    List<String> arguments = request.arguments();
+    KnownHost host = KnownHost.of(request);
+    List<String> arguments =
+        request.arguments().subList(0, request.arguments().size() - (host == null ? 0 : 1));
     int operands = request.action().equals("server-maintenance") ? 2 : 1;
     boolean force = arguments.size() == operands + 1 && arguments.getLast().equals("force");
     if (arguments.size() != operands && !force) {
@@ -101,7 +104,8 @@ public final class LifecycleService {
     FeatureLevel.require(metadata.level(), FeatureLevel.EXTENTS, "Managing servers and disks");
     LifecycleActions.Decision decision =
         metadata.read(t -> decide(new LifecycleActions(t, view, force), request));
-    metadata.proposeAndWait(decision.command());
+    metadata.proposeAndWait(
+        host == null ? decision.command() : new LogCommand.SetHostModes(host, decision.command()));
     liveness.topology(metadata.reload());
     decision.command().disks().forEach(row -> liveness.compareSoon(row.disk()));
     decision.message().lines().forEach(line -> LOG.info("{}{}", line, force ? " (forced)" : ""));

@@ -242,7 +242,8 @@ public final class RollbackGuard {
   }
 
   public RecoveryReply.State state() {
-    return new RecoveryReply.State(holdReason(), held() || row.retaining(), row.backupTimeMs());
+    return new RecoveryReply.State(
+        holdReason(), held() || row.retaining(), row.backupTimeMs(), group, row.firstChunk());
   }
 
   /** Ends the hold. Returns a message for the operator. */

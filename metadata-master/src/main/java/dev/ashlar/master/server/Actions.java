@@ -16,6 +16,7 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.JournalRequest;
+import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -62,6 +63,7 @@ record Actions(Metadata metadata) {
           "purged the blocks that the metadata does not know";
       case SecurityRequest.RotateKeys _ -> "replaced the keys that sign block tokens";
       case SecurityRequest.Revoke m -> "revoked the credentials of " + m.name();
+      case SecurityRequest.RevokeHost m -> "revoked the credentials of " + m.host().name();
       case MonitorRequest.GetConsole m when m.login() -> "asked for a login to the console";
       case AlertRequest.AddTarget m -> "added notifications to " + stored(m.target());
       case AlertRequest.ConfigureTarget m -> "configured notifications to " + stored(m.target());
@@ -237,7 +239,11 @@ record Actions(Metadata metadata) {
               "masters " + action.replace("-master", "");
           default -> action.contains("-") ? action.replace('-', ' ') : "masters " + action;
         };
-    int shown = action.equals("server-maintenance") ? 1 : Integer.MAX_VALUE; // the rest is in ms
+    // The other arguments are a time in ms or a condition, which no user has typed.
+    int shown =
+        action.equals("server-maintenance") || KnownHost.of(request) != null
+            ? 1
+            : Integer.MAX_VALUE;
     return Stream.concat(Stream.of(words), request.arguments().stream().limit(shown))
         .collect(Collectors.joining(" "));
   }

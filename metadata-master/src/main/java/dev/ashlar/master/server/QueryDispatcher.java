@@ -67,8 +67,8 @@ record QueryDispatcher(IdentityService identities) {
           identities.answer(new MasterRequest.Introduce(j.name(), j.incarnation()), node);
       case RecoveryRequest.GetState _ -> leader.rollback().state();
       case RecoveryRequest.Accept _, RecoveryRequest.AcceptRecovery _ -> {
-        if (request instanceof RecoveryRequest.AcceptRecovery(long backupTimeMs)) {
-          leader.rollback().state().requireRecoveryOf(backupTimeMs);
+        if (request instanceof RecoveryRequest.AcceptRecovery accept) {
+          leader.rollback().state().requireRecoveryOf(accept.seen());
         }
         var _ = leader.laterChanges().changes(); // nothing may be deleted before the locks are back
         String warning = leader.rollback().held() ? leader.laterChanges().warning() : "";
@@ -76,7 +76,7 @@ record QueryDispatcher(IdentityService identities) {
       }
       case RecoveryRequest.Purge p -> new MasterReply.Text(leader.rollback().purge(p.force()));
       case RecoveryRequest.PurgeRecovery p -> {
-        leader.rollback().state().requireRecoveryOf(p.backupTimeMs());
+        leader.rollback().state().requireRecoveryOf(p.seen());
         yield new MasterReply.Text(leader.rollback().purge(p.force()));
       }
       case RecoveryRequest.ReadBackup b -> leader.backups().read(b, node.backups());

@@ -8,6 +8,7 @@ import dev.ashlar.master.state.access.RevocationTable;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectLock;
@@ -27,7 +28,10 @@ record SecurityService(Metadata metadata, Leader leader, @Nullable Credentials c
     return switch (request) {
       case SecurityRequest.GetRevocations m ->
           metadata.read(t -> RevocationTable.list(t, m.knownDigest()));
-      case SecurityRequest.Revoke m -> revoke(m, peer);
+      case SecurityRequest.Revoke m ->
+          revoke(m.name(), Math.max(m.clockMs(), metadata.world().wallMs()), null, peer);
+      case SecurityRequest.RevokeHost m ->
+          revoke(m.host().name(), m.issuedUntilMs(), m.host(), peer);
       case SecurityRequest.RotateKeys _ -> {
         leader.replaceSigningKeys();
         yield new MasterReply.Done();
@@ -48,7 +52,8 @@ record SecurityService(Metadata metadata, Leader leader, @Nullable Credentials c
     };
   }
 
-  private Message revoke(SecurityRequest.Revoke m, @Nullable PeerIdentity peer)
+  private Message revoke(
+      String name, long untilMs, @Nullable KnownHost host, @Nullable PeerIdentity peer)
       throws AshlarException {
     if (credentials == null || peer == null) {
       throw new AshlarException(
@@ -56,28 +61,31 @@ record SecurityService(Metadata metadata, Leader leader, @Nullable Credentials c
           "This cluster runs without credentials, so there is nothing to revoke");
     }
     try {
-      PeerIdentity.checkName(m.name());
+      PeerIdentity.checkName(name);
     } catch (IllegalArgumentException e) {
       throw new AshlarException(ErrorCode.INVALID, String.valueOf(e.getMessage()), e);
     }
-    if (m.name().equals(peer.name())) {
+    if (name.equals(peer.name())) {
       throw new AshlarException(
           ErrorCode.CONFLICT,
           "'"
-              + m.name()
+              + name
               + "' cannot revoke itself: issue admin credentials under another name and use those");
     }
-    if (m.name().equals(credentials.identity().name())) {
+    if (name.equals(credentials.identity().name())) {
       throw new AshlarException(
           ErrorCode.CONFLICT,
           "The leading master uses the credentials '"
-              + m.name()
+              + name
               + "': first run 'ashlar masters transfer', or give it credentials under another name");
     }
-    long now = metadata.world().wallMs();
-    long issuedUntilMs = Math.clamp(m.clockMs(), now, now + MAX_CLOCK_LEAD_MS);
-    Message reply = metadata.proposeAndWait(new AccessCommand.Revoke(m.name(), issuedUntilMs));
-    credentials.peers().revoke(Map.of(m.name(), issuedUntilMs));
+    long issuedUntilMs = Math.min(untilMs, metadata.world().wallMs() + MAX_CLOCK_LEAD_MS);
+    Message reply =
+        metadata.proposeAndWait(
+            host == null
+                ? new AccessCommand.Revoke(name, issuedUntilMs)
+                : new AccessCommand.RevokeHost(host, issuedUntilMs));
+    credentials.peers().revoke(Map.of(name, issuedUntilMs));
     leader.archive().awaitFlush();
     return reply;
   }

@@ -3,6 +3,7 @@ package dev.ashlar.master.state;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.message.Tag;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -23,6 +24,10 @@ public sealed interface AccessCommand extends LogCommand.Access {
   /** Revokes the certificates that were issued for a name until a time. */
   @Tag(2001)
   record Revoke(String name, long issuedUntilMs) implements AccessCommand {}
+
+  /** A {@link Revoke} that is refused if another host has taken the name. */
+  @Tag(7501)
+  record RevokeHost(KnownHost host, long issuedUntilMs) implements AccessCommand {}
 
   /** Stores credentials that the leader has seen, and drops the names that make room for them. */
   @Tag(5301)

@@ -6,7 +6,13 @@ import dev.ashlar.master.state.Lifecycle.ServerModeRow;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.DiskRow;
+import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.KnownHost;
+import java.util.List;
 
 /** Applies the commands that change the modes of servers and disks. Normal service needs no row. */
 final class LifecycleCommands {
@@ -22,6 +28,20 @@ final class LifecycleCommands {
       } else if (row.mode() != DiskMode.EVACUATING || isActive(changes, row.disk())) {
         changes.put(Table.DISK_MODES.key(row.disk()), row);
       }
+    }
+  }
+
+  static void requireSameHost(Changes changes, KnownHost host) {
+    changes.requireLevel(FeatureLevel.GUARDED_HOSTS, "A change of one particular host");
+    List<DiskRow> disks = changes.rows(DiskRow.class, Table.DISKS.key());
+    Lifecycle lifecycle = Lifecycle.load(changes, disks);
+    List<String> present =
+        disks.stream()
+            .filter(disk -> disk.server().equals(host.name()) && !lifecycle.removed(disk.id()))
+            .map(disk -> DiskName.id(disk.id()))
+            .toList();
+    if (host.isReplacedBy(present)) {
+      throw new Refusal(ErrorCode.CONFLICT, host.failure());
     }
   }
 

@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.internal.capacity.HistoryPoint;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.message.Tag;
 import java.util.List;
@@ -79,6 +80,10 @@ public sealed interface LogCommand {
   /** Records an operator's decision about servers and disks. */
   @Tag(1100)
   record SetModes(List<ServerModeRow> servers, List<DiskModeRow> disks) implements LogCommand {}
+
+  /** A {@link SetModes} that is refused if another host has taken the name. */
+  @Tag(7500)
+  record SetHostModes(KnownHost host, SetModes modes) implements LogCommand {}
 
   /** Ends a server's maintenance, unless its deadline is no longer {@code untilMs}. */
   @Tag(1101)

@@ -280,6 +280,10 @@ public final class MetadataState {
       case AccessCommand.Revoke m -> {
         return RevocationTable.revoke(c, m.name(), m.issuedUntilMs());
       }
+      case AccessCommand.RevokeHost m -> {
+        LifecycleCommands.requireSameHost(c, m.host());
+        return RevocationTable.revoke(c, m.host().name(), m.issuedUntilMs());
+      }
       case AccessCommand.NoteCredentials m -> {
         m.dropped().forEach(name -> c.delete(Table.SEEN_CREDENTIALS.key(name)));
         m.seen().forEach(seen -> c.put(Table.SEEN_CREDENTIALS.key(seen.name()), seen));
@@ -290,6 +294,10 @@ public final class MetadataState {
       case LogCommand.SetPolicy m -> cluster.setPolicy(m);
       case LogCommand.SetPeakCapacity m -> cluster.setPeakCapacity(m);
       case LogCommand.SetModes m -> LifecycleCommands.setModes(c, m);
+      case LogCommand.SetHostModes m -> {
+        LifecycleCommands.requireSameHost(c, m.host());
+        LifecycleCommands.setModes(c, m.modes());
+      }
       case LogCommand.EndMaintenance m -> LifecycleCommands.endMaintenance(c, m);
       case LogCommand.CreateGroup m -> groups.create(m);
       case LogCommand.ComputeDigests m -> {

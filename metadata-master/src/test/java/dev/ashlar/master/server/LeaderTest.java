@@ -22,6 +22,7 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Orders;
 import dev.ashlar.protocol.message.MasterReply.Task;
@@ -198,6 +199,21 @@ final class LeaderTest {
     c.call(new MasterRequest.Administer("server-remove", List.of("s3")));
     await("both to end", () -> (remedy("DISK_FAILED") + remedy("SERVER_DOWN")).isEmpty());
     assertEquals(3, status().disks().size());
+  }
+
+  @Test
+  void drainAndRemovalSpareAnotherHostOfTheName() throws Exception {
+    KnownHost earlier = new KnownHost("s3", List.of(DiskName.id(987_654)));
+    for (String action : List.of("server-drain", "server-remove")) {
+      AshlarException e =
+          assertThrows(
+              AshlarException.class,
+              () -> c.call(new MasterRequest.Administer(action, earlier.arguments())));
+      assertTrue(e.getMessage().contains("Another host has joined as s3"), e::getMessage);
+    }
+    KnownHost present = new KnownHost("s3", List.of(DiskName.id(servers.getLast().disk)));
+    c.call(new MasterRequest.Administer("server-remove", present.arguments()));
+    c.call(new MasterRequest.Administer("server-remove", present.arguments())); // a retry
   }
 
   /** The file is replaced continually, even between the lookups of a single request. */

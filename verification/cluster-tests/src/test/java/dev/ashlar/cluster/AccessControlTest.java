@@ -35,7 +35,9 @@ import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.JournalCommand;
+import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.Role;
@@ -538,6 +540,17 @@ class AccessControlTest {
   }
 
   @Test
+  void revocationOfAHostSparesItsSuccessor() throws Exception {
+    Inventory.Disk disk = admin.admin().inventory().disks().getFirst();
+    KnownHost earlier = new KnownHost(disk.server(), List.of("0123456789abcdef"));
+    AshlarException e = assertThrows(AshlarException.class, () -> admin.admin().revoke(earlier, 1));
+    assertEquals(earlier.failure(), e.getMessage());
+    assertTrue(admin.admin().revocations().stream().noneMatch(r -> r.name().equals(disk.server())));
+    KnownHost present = new KnownHost(disk.server(), List.of(disk.id()));
+    assertEquals(1, admin.admin().revoke(present, 1).issuedUntilMs());
+  }
+
+  @Test
   void revocationClosesOpenConnectionsAndSurvivesRestarts() throws Exception {
     Credentials lost = cluster.issue(client("laptop"));
     try (RpcClient masters = new RpcClient("test", Role.MASTER, lost);
@@ -555,7 +568,6 @@ class AccessControlTest {
               "security",
               "revoke",
               "laptop",
-              "--yes",
               "--credentials",
               admin.credentials().directory().toString())
           .mustSucceed();

@@ -1,5 +1,6 @@
 package dev.ashlar.cluster;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -190,16 +191,25 @@ final class MetadataRecoveryTest {
       LocalCluster.deleteTree(cluster.masterDir(1));
       RestoredDirectory.create(backup, cluster.masterDir(1));
       cluster.start();
-      long seen =
-          fs.admin()
-              .recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class)
-              .backupTimeMs();
-      assertOfAnotherRecovery(fs, new RecoveryRequest.AcceptRecovery(seen - 1));
+      RecoveryReply.State earlier = recoveryState(fs);
+      cluster.stopMasters();
+      LocalCluster.deleteTree(cluster.masterDir(1));
+      RestoredDirectory.create(backup, cluster.masterDir(1));
+      cluster.start();
+      RecoveryReply.State seen = recoveryState(fs);
+      assertEquals(earlier.backupTimeMs(), seen.backupTimeMs());
+      assertOfAnotherRecovery(fs, new RecoveryRequest.AcceptRecovery(earlier));
       fs.admin().recovery(new RecoveryRequest.AcceptRecovery(seen), MasterReply.Text.class);
-      assertOfAnotherRecovery(fs, new RecoveryRequest.PurgeRecovery(seen - 1, true));
+      fs.admin()
+          .recovery(new RecoveryRequest.AcceptRecovery(seen), MasterReply.Text.class); // retry
+      assertOfAnotherRecovery(fs, new RecoveryRequest.PurgeRecovery(earlier, true));
       InProcessCluster.await("the journal's recovery", () -> fs.admin().journals().isEmpty());
       FixtureJournal.verify(fs);
     }
+  }
+
+  private static RecoveryReply.State recoveryState(AshlarFileSystem fs) throws AshlarException {
+    return fs.admin().recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class);
   }
 
   private static void assertOfAnotherRecovery(AshlarFileSystem fs, RecoveryRequest request) {

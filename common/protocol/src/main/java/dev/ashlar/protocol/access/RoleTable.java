@@ -257,6 +257,7 @@ public final class RoleTable {
         RecoveryRequest.Purge.class,
         RecoveryRequest.AcceptRecovery.class,
         RecoveryRequest.PurgeRecovery.class,
+        SecurityRequest.RevokeHost.class,
         TreeCommand.SetQuota.class,
         ManifestRequest.ReadManifest.class,
         ManifestRequest.ReadBackupBlock.class,

@@ -12,12 +12,19 @@ public sealed interface RecoveryReply extends MasterReply.Recovery {
    * @param retaining whether blocks that the metadata does not know are kept
    * @param backupTimeMs when the restored backup was taken; 0 if none was restored since the last
    *     purge
+   * @param group identifies the Raft group, which is new after each restore
+   * @param firstChunk grows with each acceptance; like the group, it is 0 from masters before 0.8.0
    */
   @Tag(1450)
-  record State(String holdReason, boolean retaining, long backupTimeMs) implements RecoveryReply {
-    /** Fails if a decision is pending for another backup than the one that a command has seen. */
-    public void requireRecoveryOf(long seenBackupTimeMs) throws AshlarException {
-      if (retaining && backupTimeMs != seenBackupTimeMs) {
+  record State(String holdReason, boolean retaining, long backupTimeMs, long group, long firstChunk)
+      implements RecoveryReply {
+    /** Fails if a decision is pending for another recovery than the one that a command has seen. */
+    public void requireRecoveryOf(State seen) throws AshlarException {
+      boolean acceptedSince = holdReason.isEmpty() && !seen.holdReason.isEmpty();
+      if (retaining
+          && (backupTimeMs != seen.backupTimeMs
+              || group != seen.group
+              || (firstChunk != seen.firstChunk && !acceptedSince))) {
         throw new AshlarException(
             ErrorCode.CONFLICT,
             "The cluster has been recovered again since this command began: see 'ashlar metadata status', and run the command again");

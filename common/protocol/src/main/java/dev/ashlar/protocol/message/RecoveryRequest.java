@@ -25,14 +25,14 @@ public sealed interface RecoveryRequest extends MasterRequest.Recovery {
    * An {@link Accept} that fails with CONFLICT if the masters have another recovery by now. It
    * needs feature level 8.
    *
-   * @param backupTimeMs as in the {@link RecoveryReply.State} on which the operator has decided
+   * @param seen the state on which the operator has decided
    */
   @Tag(8500)
-  record AcceptRecovery(long backupTimeMs) implements RecoveryRequest {}
+  record AcceptRecovery(RecoveryReply.State seen) implements RecoveryRequest {}
 
   /** A {@link Purge} with the condition of {@link AcceptRecovery}. */
   @Tag(8501)
-  record PurgeRecovery(long backupTimeMs, boolean force) implements RecoveryRequest {}
+  record PurgeRecovery(RecoveryReply.State seen, boolean force) implements RecoveryRequest {}
 
   /**
    * Reads the next page of a consistent view, or the previous page again. Answered by {@link

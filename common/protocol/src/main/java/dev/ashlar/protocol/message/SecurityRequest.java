@@ -14,6 +14,13 @@ public sealed interface SecurityRequest extends MasterRequest.Security {
   record Revoke(String name, long clockMs) implements SecurityRequest {}
 
   /**
+   * Revokes the certificates that a host had when a command began. Fails with CONFLICT if another
+   * host has its name by now. It needs feature level 8.
+   */
+  @Tag(8502)
+  record RevokeHost(KnownHost host, long issuedUntilMs) implements SecurityRequest {}
+
+  /**
    * Lists all revocations, or none if they have not changed.
    *
    * @param knownDigest from an earlier reply, or 0

@@ -102,6 +102,7 @@ class RoleTableTest {
             + REPLICATE
             + "ListAccessKeys ListKeyLimits "
             + "LocateRemains AcceptLoss NoteOutcome RepairBlock AcceptRecovery PurgeRecovery "
+            + "RevokeHost "
             + "Administer Upgrade Start Accept Purge Revoke RotateKeys SalvageJournal GetConsole"
             + " ListCredentials SetQuota ReadManifest ReadBackupBlock"
             + " GetProgress"
