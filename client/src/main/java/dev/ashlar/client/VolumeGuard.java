@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps file commands and mounts away from the files that only {@code ashlar volume} may change:
- * snapshots, and volumes that are attached or have snapshots. The masters cannot enforce this,
- * because the volume commands use the same operations. Thread-safe.
+ * volumes and their snapshots. The masters cannot enforce this, because the volume commands use the
+ * same operations. Thread-safe.
  */
 public final class VolumeGuard {
   private static final int PAGE_ENTRIES = 200;
@@ -42,6 +42,13 @@ public final class VolumeGuard {
           ? path.size() > 1 || VolumeFiles.DIRECTORY.equals("/" + name)
           : path.contains(parent);
     }
+  }
+
+  /** Which volumes and snapshots a check protects. */
+  private enum Scope {
+    ALL,
+    USED,
+    ATTACHED
   }
 
   private final AshlarFileSystem fs;
@@ -70,15 +77,20 @@ public final class VolumeGuard {
    * The entry need not exist. A check outside of the volume directory rarely sends a request.
    */
   public void check(long parent, String name) throws AshlarException {
-    check(parent, name, false);
+    check(parent, name, Scope.ALL);
   }
 
   /** Like {@link #check}, for a caller that replaces volumes together with their snapshots. */
   public void checkDetached(long parent, String name) throws AshlarException {
-    check(parent, name, true);
+    check(parent, name, Scope.ATTACHED);
   }
 
-  private void check(long parent, String name, boolean onlyAttached) throws AshlarException {
+  /** Like {@link #check}, for a user who has agreed to lose a volume that nothing else needs. */
+  public void checkUnused(long parent, String name) throws AshlarException {
+    check(parent, name, Scope.USED);
+  }
+
+  private void check(long parent, String name, Scope scope) throws AshlarException {
     Location volumes = location();
     boolean inside = parent == volumes.directory;
     if (!inside && !volumes.mayLeadThrough(parent, name)) {
@@ -89,21 +101,21 @@ public final class VolumeGuard {
       return;
     }
     if (inside) {
-      checkFile(parent, name, entry, onlyAttached);
+      checkFile(parent, name, entry, scope);
     } else if (volumes.path.contains(entry.inode())) {
-      checkAll(volumes.directory, onlyAttached);
+      checkAll(volumes.directory, scope);
     }
   }
 
-  private void checkAll(long directory, boolean onlyAttached) throws AshlarException {
+  private void checkAll(long directory, Scope scope) throws AshlarException {
     DirectoryCursor files =
         new DirectoryCursor(after -> fs.readdirCommitted(directory, after, PAGE_ENTRIES));
     for (MasterReply.Entry file = files.next(); file != null; file = files.next()) {
-      checkFile(directory, file.name(), file.attr(), onlyAttached);
+      checkFile(directory, file.name(), file.attr(), scope);
     }
   }
 
-  private void checkFile(long directory, String name, Attr file, boolean onlyAttached)
+  private void checkFile(long directory, String name, Attr file, Scope scope)
       throws AshlarException {
     if (file.type() != FileType.FILE || !fs.services().level().hasExtents()) {
       return;
@@ -116,7 +128,7 @@ public final class VolumeGuard {
       return;
     }
     if (VolumeFiles.isReserved(name)) {
-      if (!onlyAttached) {
+      if (scope != Scope.ATTACHED) {
         throw refusal(
             path
                 + " holds the snapshots of volume "
@@ -128,7 +140,7 @@ public final class VolumeGuard {
       }
       return;
     }
-    if (name.contains("@") && !onlyAttached) {
+    if (name.contains("@") && scope != Scope.ATTACHED) {
       throw refusal(
           path
               + " is a snapshot; to remove it, use "
@@ -142,7 +154,9 @@ public final class VolumeGuard {
     Optional<String> user = userHost(file.inode());
     user.ifPresent(host -> reasons.add("is attached on " + host));
     List<MasterReply.Entry> next = fs.readdirCommitted(directory, name + "@", 1).entries();
-    if (!onlyAttached && !next.isEmpty() && next.getFirst().name().startsWith(name + "@")) {
+    if (scope != Scope.ATTACHED
+        && !next.isEmpty()
+        && next.getFirst().name().startsWith(name + "@")) {
       boolean store = VolumeFiles.isReserved(next.getFirst().name());
       reasons.add("has snapshots" + (store ? " or is a clone" : ""));
     }
@@ -153,6 +167,9 @@ public final class VolumeGuard {
               + String.join(" and ", reasons)
               + (user.isPresent() ? "; disconnect its clients, then use " : "; use ")
               + commands);
+    }
+    if (scope == Scope.ALL) {
+      throw refusal(path + " is a volume, and this change could not be undone; use " + commands);
     }
   }
 

@@ -130,7 +130,7 @@ public final class RmCommand extends FileCommand {
         }
         if (r.attr().inode() != Attr.ROOT) {
           found.put(operand, r);
-          files.protectVolumes(r.parent(), r.name());
+          files.protectUsedVolumes(r.parent(), r.name());
           if (recursive && r.attr().isDirectory()) {
             trees.add(r.attr().inode());
           } else if (operands.size() > 1) {
@@ -170,7 +170,7 @@ public final class RmCommand extends FileCommand {
       if (first == null || first.attr().inode() != r.attr().inode()) {
         throw new FailedException(path + " was created after this command began, so it stays");
       }
-      files.protectVolumes(r.parent(), r.name());
+      files.protectUsedVolumes(r.parent(), r.name());
       if (!r.attr().isDirectory()) {
         if (operand.endsWith("/")) {
           throw new FailedException(path + " is not a directory");

@@ -59,6 +59,11 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   }
 
   @Override
+  public void protectUsedVolumes(long parent, String name) throws AshlarException {
+    volumes.checkUnused(parent, name);
+  }
+
+  @Override
   public MasterReply.Resolved resolve(String path, boolean followLast) throws AshlarException {
     return fs.resolve(path, followLast);
   }

@@ -107,6 +107,9 @@ public interface RemoteFiles extends RemoteNames {
    */
   default void protectVolumes(long parent, String name) throws AshlarException {}
 
+  /** The same for a command that asks before it removes a volume that nothing else needs. */
+  default void protectUsedVolumes(long parent, String name) throws AshlarException {}
+
   /** Call before trees are removed; see {@link dev.ashlar.replication.Trees#requireRemovable}. */
   default void requireRemovable(List<Long> directories) throws AshlarException {}
 

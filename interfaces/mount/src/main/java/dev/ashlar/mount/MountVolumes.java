@@ -12,9 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a mount from changing the files of protected volumes; see {@link VolumeGuard}. A refused
- * call fails with EBUSY, and the reason is logged. The kernel opens files by inode, so this class
- * remembers the names that it saw in the volume directory. Thread-safe.
+ * Keeps a mount from changing the files of volumes; see {@link VolumeGuard}. A refused call fails
+ * with EBUSY, and the reason is logged. The kernel opens files by inode, so this class remembers
+ * the names that it saw in the volume directory. Thread-safe.
  */
 final class MountVolumes {
   private static final Logger LOG = LoggerFactory.getLogger(MountVolumes.class);

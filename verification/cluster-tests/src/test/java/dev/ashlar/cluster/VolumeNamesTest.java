@@ -96,6 +96,7 @@ class VolumeNamesTest {
             "put -r ./tree/.volumes /")) {
       assertRefused(command, "ashlar volume rm saved@s");
     }
+    assertRefused("put ./image /.volumes/a-idle", "ashlar volume rm a-idle");
     assertRefused("rm -r /.volumes", "ashlar volume rm");
     assertRefused("mv /.volumes /old", "ashlar volume rm");
     assertRefused("rm /.volumes/saved", "has snapshots");
@@ -129,10 +130,10 @@ class VolumeNamesTest {
       VolumeGuard guard = new VolumeGuard(fs);
       try (var _ = fs.open(log.inode(), OpenMode.WRITE)) {
         fs.setxattr(log.inode(), WRITER_ATTRIBUTE, "1 a gateway".getBytes(UTF_8), false, false);
-        assertThrows(AshlarException.class, () -> guard.check(directory, "cleaned"));
+        assertThrows(AshlarException.class, () -> guard.checkUnused(directory, "cleaned"));
         fs.setxattr(
             log.inode(), WRITER_ATTRIBUTE, "2:1 background cleaner".getBytes(UTF_8), false, false);
-        guard.check(directory, "cleaned");
+        guard.checkUnused(directory, "cleaned");
       }
     }
     rig.volume("rm cleaned");
@@ -148,7 +149,7 @@ class VolumeNamesTest {
   }
 
   @Test
-  void mountsSpareSnapshotsAndAttachedVolumes() throws IOException {
+  void mountsSpareVolumesAndSnapshots() throws IOException {
     VolumeRig.require("root and FUSE", "[ $(id -u) = 0 -a -w /dev/fuse ]");
     rig.sh("mkdir mnt; ./ashlar mount mnt");
     try {
@@ -157,7 +158,7 @@ class VolumeNamesTest {
       rig.volume("import ./image free");
       rig.volume("snapshot used@s");
       connect("used");
-      for (String file : List.of("used", "used@s")) {
+      for (String file : List.of("used", "used@s", "free")) {
         for (String command :
             List.of(
                 "rm $f",
@@ -173,8 +174,8 @@ class VolumeNamesTest {
       }
       rig.mustFail("mv mnt/.volumes mnt/old", "Device or resource busy");
       rig.sh(
-          "cat mnt/.volumes/used@s > /dev/null; rm mnt/.volumes/free; grep 'ashlar volume rm used@s' .local/state/ashlar/*");
-      assertIntact("used", "used@s");
+          "cat mnt/.volumes/used@s > /dev/null; grep 'ashlar volume rm used@s' .local/state/ashlar/*");
+      assertIntact("used", "used@s", "free");
     } finally {
       rig.sh("./ashlar umount --force mnt");
     }
