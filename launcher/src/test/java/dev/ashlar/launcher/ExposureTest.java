@@ -1,5 +1,7 @@
 package dev.ashlar.launcher;
 
+import dev.ashlar.chunkserver.store.directory.DiskHome;
+import dev.ashlar.protocol.security.Exposure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -36,7 +38,18 @@ final class ExposureTest {
     ashlar("security issue $D/ca --name n --out $D/n --role " + server.split(" ", -1)[0]).expect(0);
     ashlar(line + " --credentials $D/n").expect(0);
     Files.writeString(Files.createDirectory(dir.resolve("d")).resolve(identity), "name=n\n");
-    ashlar(line).expect(0);
+    ashlar(line).expect(0); // as after an upgrade from 0.7.0
+    Exposure.confine(dir.resolve("d"));
+    ashlar(line).expect(2, REFUSAL, "--insecure");
+    ashlar(line + " --insecure").expect(0);
+  }
+
+  @Test
+  void newDiskDoesNotCountAsOneOfAnEarlierRelease() throws IOException {
+    DiskHome.of(dir.resolve("d")).close();
+    ashlar(
+            "chunk-server --disk $D/d --masters 127.0.0.1 --listen 192.0.2.1 --name n --check-config")
+        .expect(2, REFUSAL, "--insecure");
   }
 
   @Test

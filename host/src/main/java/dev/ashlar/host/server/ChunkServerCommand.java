@@ -130,7 +130,8 @@ public final class ChunkServerCommand extends DescribedCommand {
     HttpSettings http =
         HttpOption.read(a, HttpOption.CHUNK_SERVER_PORT, a.ownAddress("listen", DEFAULT_PORT));
     a.requireProtection(
-        config.disks().stream().noneMatch(disk -> DiskHome.exists(disk.path())),
+        config.disks().stream().map(disk -> disk.path()).toList(),
+        DiskHome::exists,
         credentials,
         http,
         Map.of("listen", DEFAULT_PORT));

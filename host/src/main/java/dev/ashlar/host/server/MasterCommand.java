@@ -171,7 +171,8 @@ public final class MasterCommand extends DescribedCommand {
     Start start = prepare(a, config, RunningMaster.Jobs.OWN_PROCESS);
     HttpSettings http = HttpOption.read(a, HttpOption.MASTER_PORT, config.clientAddress());
     a.requireProtection(
-        MasterIdentity.nameOf(config.dir()).isEmpty(),
+        List.of(config.dir()),
+        directory -> !MasterIdentity.nameOf(directory).isEmpty(),
         config.credentials(),
         http,
         Map.of("client", CLIENT_PORT, "raft", RAFT_PORT));

@@ -18,6 +18,7 @@ import dev.ashlar.host.config.LiteralDirectories;
 import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.Exposure;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -31,6 +32,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
@@ -248,20 +250,50 @@ public final class ServerArguments {
   }
 
   /**
-   * Keeps a new server without credentials on loopback, unless it has --insecure. A server that has
-   * run before starts as it did, so that an upgrade does not stop it.
+   * Keeps a server without credentials on loopback, unless it has --insecure. One that an earlier
+   * release has started goes on listening beyond it, so that an upgrade does not stop it. That
+   * exception ends with the first start that does not need it.
    *
+   * @param hasRun whether a directory has been used before
    * @param keys the settings that hold its addresses, each with its default port
    */
   void requireProtection(
-      boolean isNew,
+      List<Path> directories,
+      Predicate<Path> hasRun,
       @Nullable Credentials credentials,
       @Nullable HttpSettings http,
       Map<String, Integer> keys)
       throws UsageException {
-    if (on(InsecureOption.NAME) || credentials != null || !isNew) {
-      return;
+    Predicate<Path> isExempt = hasRun.and(directory -> !Exposure.isConfined(directory));
+    if (!on(InsecureOption.NAME) && credentials == null) {
+      try {
+        requireLoopback(http, keys);
+      } catch (UsageException e) {
+        if (directories.stream().anyMatch(isExempt)) {
+          return;
+        }
+        throw e;
+      }
     }
+    if (!checkOnly()) {
+      // A disk that hangs must not delay the start.
+      directories.forEach(directory ->
+          Thread.ofPlatform().daemon().name("confine").start(() -> confine(directory, isExempt)));
+    }
+  }
+
+  private static void confine(Path directory, Predicate<Path> isExempt) {
+    try {
+      if (isExempt.test(directory)) {
+        Exposure.confine(directory);
+      }
+    } catch (IOException e) {
+      // The server reports a directory that it cannot write, and the next start tries again.
+    }
+  }
+
+  private void requireLoopback(@Nullable HttpSettings http, Map<String, Integer> keys)
+      throws UsageException {
     String remedy = "give it --credentials (see docs/operate/BY-HAND.md)";
     for (Map.Entry<String, Integer> key : new TreeMap<>(keys).entrySet()) {
       InsecureOption.requireLoopback(

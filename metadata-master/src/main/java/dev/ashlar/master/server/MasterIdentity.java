@@ -5,6 +5,7 @@ import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.text.ShellWords;
+import dev.ashlar.protocol.security.Exposure;
 import java.io.IOException;
 import java.io.StringReader;
 import java.io.StringWriter;
@@ -106,6 +107,7 @@ public record MasterIdentity(
         incarnation = new SecureRandom().nextLong();
       }
       MasterIdentity fresh = new MasterIdentity(name, incarnation, "", List.of(), false, false);
+      Exposure.confine(dir);
       fresh.save(dir);
       return fresh;
     } catch (AshlarException e) {

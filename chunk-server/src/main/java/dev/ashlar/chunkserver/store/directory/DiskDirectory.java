@@ -13,6 +13,7 @@ import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.security.Exposure;
 import java.io.IOException;
 import java.io.StringReader;
 import java.nio.channels.FileChannel;
@@ -223,6 +224,7 @@ public final class DiskDirectory implements DiskHome {
     requireEmpty(directory);
     LocalFiles.createPrivateDirectory(directory.resolve(LOG));
     LocalFiles.createPrivateDirectory(directory.resolve(INDEX));
+    Exposure.confine(directory);
     long disk = new SecureRandom().nextLong() & Long.MAX_VALUE;
     Identity identity = new Identity(Math.max(1, disk), 0, ssd);
     write(directory, identity);
@@ -260,6 +262,7 @@ public final class DiskDirectory implements DiskHome {
         boolean expected =
             name.equals(LOCK)
                 || name.equals(LOST_AND_FOUND)
+                || name.equals(Exposure.MARKER)
                 || name.equals(IDENTITY + ".new")
                 || (name.equals(LOG) || name.equals(INDEX)) && isEmptyFolder(file);
         if (!expected) {
