@@ -4,358 +4,203 @@ import static dev.ashlar.cluster.StoreFixture.BLOCK;
 import static dev.ashlar.cluster.StoreFixture.MEMORY;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.cli.Sizes;
-import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.internal.Retention;
-import dev.ashlar.protocol.internal.names.CopyHolds;
-import dev.ashlar.protocol.message.ReplicaState;
-import dev.ashlar.replication.DirectoryReplica;
-import dev.ashlar.replication.Replica;
-import dev.ashlar.replication.internal.JobNote;
-import dev.ashlar.replication.internal.JobSettings;
-import dev.ashlar.torture.Await;
+import dev.ashlar.client.AccessKeys;
+import dev.ashlar.http.HttpServer;
+import dev.ashlar.protocol.message.KeyLimits;
+import dev.ashlar.s3.S3Gateway;
+import dev.ashlar.s3.rules.StorageClasses;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.VolumeReclaimer;
-import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.internal.files.LogHead;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.time.InstantSource;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.S3Client;
 
-/** Upgrades two sites of the last release in either order, while its jobs go on. */
+/**
+ * Upgrades two sites of the last release in either order. Both programs take turns with a job for a
+ * directory, a bucket with versions, its key and the volumes.
+ */
 @Tag("slow")
 final class SiteUpgradeTest {
-  private static final String RELEASE = "0.6.0";
-  private static final Duration LIMIT = Duration.ofMinutes(3);
-  private static final String DIRECTORY = "/data";
-  private static final String VOLUME = "--volume=vm";
-  private static final List<String> JOBS = List.of(DIRECTORY, VOLUME);
+  private static final String RELEASE = "0.7.0";
+  private static final String BUCKET = "bucket";
   private static final int BLOCKS = 256;
 
   @TempDir Path dir;
-  private final List<Process> processes = new ArrayList<>();
   private final int[] tags = new int[BLOCKS];
+  private final Map<String, String> textsByVersion = new HashMap<>();
   private int changes;
-  private OldSite first;
-  private OldSite second;
+  private ReleasedSite first;
+  private ReleasedSite second;
+  private AccessKeys.Created key;
 
   @BeforeEach
-  void startJobsOfTheRelease() throws Exception {
-    first = new OldSite("first");
-    second = new OldSite("second");
+  void startAJobOfTheRelease() throws IOException {
+    first = new ReleasedSite(RELEASE, dir.resolve("first"));
+    second = new ReleasedSite(RELEASE, dir.resolve("second"));
     first.awaitDisks();
     second.awaitDisks();
-    first.run("mkdir " + DIRECTORY);
-    first.put("large", BLOCKS);
-    first.volumes().create(VolumeName.parse("vm"), (long) BLOCKS * BLOCK, "");
-    first.write(0, BLOCKS);
-    for (String job : JOBS) {
-      Path log = Files.createTempFile(dir, "job", ".log");
-      String line = replicate(job, second) + " --every=1h --keep=3 --retain=5d --lock=1h";
-      Process service = start(log, first.arguments(line));
-      Await.until(
-          "the first round",
-          LIMIT,
-          () -> {
-            assertTrue(service.isAlive(), Files.readString(log));
-            return Files.readString(log).contains("Replicated");
-          });
-      service.destroy();
-      assertTrue(service.waitFor(LIMIT));
+    key = first.fs.accessKeys().create("all", List.of(), false, KeyLimits.NONE);
+    withS3(
+        first,
+        s3 -> {
+          s3.createBucket(b -> b.bucket(BUCKET));
+          s3.putBucketVersioning(
+              b -> b.bucket(BUCKET).versioningConfiguration(v -> v.status("Enabled")));
+        });
+    first.run("mkdir -p /data/d0");
+    for (String volume : List.of("vm", "spare")) {
+      first.volumes().create(VolumeName.parse(volume), (long) BLOCKS * BLOCK, "");
     }
+    change(first);
+    first.released(replicate("/data /buckets --volumes --s3-keys --lock=1h"));
+    assertContent(second);
   }
 
   @AfterEach
   void stopAll() {
-    processes.forEach(SiteUpgradeTest::kill);
-    Stream.of(first, second).filter(site -> site != null).forEach(OldSite::close);
+    Stream.of(first, second).filter(Objects::nonNull).forEach(ReleasedSite::close);
   }
 
   @Test
-  void copyIsUpgradedFirst() throws Exception {
-    second.upgrade();
-    second.assertRoles("copy", "copy");
-    for (int round = 0; round < 2; round++) {
-      second.assertReadOnly();
-      second.run("volume snapshot vm@own" + round);
-      second.clean();
-      change(first);
-      for (String job : JOBS) {
-        assertChangesOnly(first.released(replicate(job, second)));
-      }
-      assertContent(second);
-    }
-
-    // The release also starts a new job there, and promotes its copy.
-    first.released(replicate(VOLUME, second) + " --as=late");
-    second.clean();
-    change(first);
-    assertChangesOnly(first.released(replicate(VOLUME, second) + " --as=late"));
-    second.released("promote --volume=late");
-    second.awaitConverted("late");
-    first.run(replicate(VOLUME, second) + " --as=late --end");
-    JOBS.forEach(job -> assertChangesOnly(first.run(replicate(job, second))));
-    second.awaitConverted("vm");
-
-    first.upgrade();
-    first.awaitConverted("vm");
-    mergeJobs();
+  void copyIsUpgradedFirst() throws IOException {
+    upgradeInTurn(second, first);
   }
 
   @Test
-  void sourceIsUpgradedFirst() throws Exception {
-    first.upgrade();
-    first.assertRoles("source", "source");
-    for (int round = 0; round < 2; round++) {
-      first.awaitConverted("vm");
-      roundOfEachJob(first, second);
-    }
-    second.released("volume export vm " + dir.resolve("vm.raw"));
+  void sourceIsUpgradedFirst() throws IOException {
+    upgradeInTurn(first, second);
+  }
 
-    for (String job : JOBS) {
-      second.released("promote " + job);
-      String refusal = first.attempt(replicate(job, second)).err();
-      assertTrue(refusal.contains("The copy has been promoted"), refusal);
-    }
-    first.assertRoles("demoted", "demoted");
-    first.assertReadOnly();
+  private void upgradeInTurn(ReleasedSite early, ReleasedSite late) throws IOException {
+    early.upgrade();
+    first.run("volume rm spare"); // which only the present program keeps
+    roundOfEachProgram();
+    first.run("volume undelete spare");
 
-    // The directory returns before the upgrade of the second site, and the volume after it.
+    first.released(replicate("--switch"));
+    assertReadOnly(first);
     change(second);
-    failBack(DIRECTORY);
-    second.upgrade();
-    second.assertRoles("copy", "promoted");
-    second.awaitConverted("vm");
-    failBack(VOLUME);
+    first.run(replicate("--back"));
     assertContent(first);
-    mergeJobs();
+    roundOfEachProgram();
+
+    late.upgrade();
+    roundOfEachProgram();
+    second.released("replication promote site");
+    change(second);
+    first.released(replicate("--back"));
+    assertContent(first);
+    roundOfEachProgram();
+    first.run("fsck --verify");
+    second.run("fsck --verify");
   }
 
-  private void failBack(String job) {
-    assertChangesOnly(second.run(replicate(job, first) + " --force"));
-    first.run("promote " + job);
-    String said = first.run(replicate(job, second));
-    assertTrue(said.contains("(0 B of data)"), said);
-  }
-
-  private void roundOfEachJob(OldSite from, OldSite to) throws IOException {
-    change(from);
-    JOBS.forEach(job -> assertChangesOnly(from.run(replicate(job, to))));
-    assertContent(to);
-  }
-
-  private void mergeJobs() throws IOException {
-    first.assertRoles("source", "source");
-    second.assertRoles("copy", "copy");
-    assertIntervals(Duration.ofHours(1));
-
+  private void roundOfEachProgram() throws IOException {
     change(first);
-    String said = first.run(replicate("--job=site " + DIRECTORY + " --volumes", second));
-    assertTrue(said.contains("(" + Sizes.human(2 * BLOCK) + " of data in 2 "), said);
+    first.released(replicate(""));
     assertContent(second);
-    second.assertReadOnly();
-    assertIntervals(Duration.ZERO); // health calls only a job with an interval overdue
-    for (OldSite site : List.of(first, second)) {
-      String list = site.run("replication list");
-      assertTrue(
-          list.matches("(?s).*\nsite +" + (site == first ? "source" : "copy") + " .*"), list);
-      assertFalse(list.contains("\nvm ") || list.contains("\n" + DIRECTORY + " "), list);
+    change(first);
+    first.run(replicate(""));
+    assertContent(second);
+    assertReadOnly(second);
+  }
+
+  private String replicate(String options) {
+    return ("replicate --job=site --to=" + second.cluster.address() + " " + options).strip();
+  }
+
+  /** Replaces a directory and an object, deletes another object, and writes to the volume. */
+  private void change(ReleasedSite site) throws IOException {
+    site.run("rm -r /data/d" + changes++);
+    site.run("mkdir /data/d" + changes);
+    Path local = Files.write(dir.resolve("local"), FixtureFiles.bytes(changes, BLOCK));
+    site.run("put " + local + " /data/d" + changes + "/file");
+    try (AttachedVolume volume = site.volumes().attach(VolumeName.parse("vm"), MEMORY)) {
+      StoreFixture.write(volume, tags, changes, 1, changes);
     }
-    for (Replica copy :
-        List.of(
-            new DirectoryReplica(second.fs, RealWorld.INSTANCE, DIRECTORY, _ -> {}),
-            second.volumes().replica(VolumeName.parse("vm"), _ -> {}))) {
-      assertEquals(
-          new JobSettings(3, Retention.parse("5d"), Duration.ofHours(1), false), settings(copy));
-    }
+    withS3(
+        site,
+        s3 -> {
+          for (String name : List.of("replaced", "only/" + changes)) {
+            String text = name + changes;
+            textsByVersion.put(
+                s3.putObject(b -> b.bucket(BUCKET).key(name), RequestBody.fromString(text))
+                    .versionId(),
+                text);
+          }
+          s3.deleteObject(b -> b.bucket(BUCKET).key("only/" + (changes - 1)));
+        });
   }
 
-  private static JobSettings settings(Replica copy) throws IOException {
-    return Objects.requireNonNull(copy.protector()).protections().values().stream()
-        .flatMap(protection -> protection.holds().stream())
-        .filter(hold -> hold.holder().equals(CopyHolds.COPY))
-        .map(hold -> JobNote.parse(hold.note()).orElseThrow().job().settings())
-        .findFirst()
-        .orElseThrow();
-  }
-
-  private void assertIntervals(Duration every) throws AshlarException {
-    for (OldSite site : List.of(first, second)) {
-      assertEquals(
-          List.of(every.toMillis(), every.toMillis()),
-          site.sides().stream().map(ReplicaState::everyMs).toList());
-    }
-  }
-
-  private static String replicate(String job, OldSite to) {
-    return "replicate " + job + " --to=" + to.cluster.address();
-  }
-
-  /** Writes one block to the directory, and one to the volume. */
-  private void change(OldSite site) throws IOException {
-    site.put("f" + ++changes, 1);
-    site.write(changes, 1);
-  }
-
-  private static void assertChangesOnly(String said) {
-    assertTrue(said.contains("(" + Sizes.human(BLOCK) + " of data)"), said);
-  }
-
-  private void assertContent(OldSite site) throws IOException {
+  private void assertContent(ReleasedSite site) throws IOException {
+    assertEquals("d" + changes, site.run("ls /data").strip().replace("/", ""));
+    assertArrayEquals(
+        FixtureFiles.bytes(changes, BLOCK), site.attempt("cat /data/d" + changes + "/file").out());
     try (AttachedVolume volume = site.volumes().attachReadOnly(VolumeName.parse("vm"), MEMORY)) {
       StoreFixture.verify(volume, tags, "vm");
     }
-    for (int file = 1; file <= changes; file++) {
-      assertArrayEquals(
-          FixtureFiles.bytes(file, BLOCK), site.attempt("cat " + DIRECTORY + "/f" + file).out());
-    }
+    withS3(
+        site,
+        s3 -> {
+          assertEquals(
+              List.of("only/" + changes, "replaced"),
+              s3.listObjectsV2(b -> b.bucket(BUCKET)).contents().stream()
+                  .map(object -> object.key())
+                  .toList());
+          var versions = s3.listObjectVersions(b -> b.bucket(BUCKET));
+          assertEquals(changes, versions.deleteMarkers().size());
+          assertEquals(textsByVersion.size(), versions.versions().size());
+          for (var version : versions.versions()) {
+            assertEquals(
+                textsByVersion.get(version.versionId()),
+                s3.getObjectAsBytes(
+                        b -> b.bucket(BUCKET).key(version.key()).versionId(version.versionId()))
+                    .asUtf8String());
+          }
+        });
   }
 
-  private Process start(Path log, String... arguments) throws IOException {
-    processes.add(Releases.start(RELEASE, log, arguments));
-    return processes.getLast();
+  private static void assertReadOnly(ReleasedSite site) {
+    String refusal = site.attempt("mkdir /data/new").err();
+    assertTrue(refusal.contains("read-only"), refusal);
   }
 
-  private static void kill(Process process) {
-    List<ProcessHandle> children = process.descendants().toList();
-    process.destroyForcibly().onExit().join();
-    children.forEach(ProcessHandle::destroyForcibly);
-  }
-
-  /** A cluster that the release runs, until this JVM takes over its directories. */
-  private final class OldSite implements AutoCloseable {
-    private final InProcessCluster cluster;
-    private final List<Process> servers;
-    private final AtomicLong skippedNs = new AtomicLong();
-    private AshlarFileSystem fs;
-    private VolumeReclaimer cleaner;
-
-    OldSite(String name) throws IOException {
-      cluster = new InProcessCluster(dir.resolve(name), 1, 1).empty();
-      cluster.layout(1, "mirror-1");
-      servers =
-          List.of(
-              start(dir.resolve(name + "-master.log"), cluster.masterArguments()),
-              start(dir.resolve(name + "-server.log"), cluster.serverArguments(1)));
-      fs = cluster.connect();
-    }
-
-    void awaitDisks() {
-      Await.until("the old servers", LIMIT, () -> !fs.admin().status().groups().isEmpty());
-    }
-
-    void upgrade() throws IOException {
-      assertEquals(6, fs.featureLevel());
-      fs.close();
-      servers.forEach(SiteUpgradeTest::kill);
-      cluster.start();
-      run("upgrade");
-      fs = cluster.connect();
-      cleaner = new VolumeReclaimer(fs, ShiftedWorld.of(() -> System.nanoTime() + skippedNs.get()));
-    }
-
-    /** Runs the cluster's cleaner for more rounds than a conversion needs to begin. */
-    void clean() throws AshlarException {
-      for (int round = 0; round < 20; round++) {
-        skippedNs.addAndGet(Duration.ofSeconds(4).toNanos());
-        var _ = cleaner.round();
-      }
-      assertEquals(Map.of(), cleaner.failures());
-    }
-
-    void awaitConverted(String volume) {
-      Await.until(
-          "the conversion of " + volume,
-          LIMIT,
-          () -> {
-            clean();
-            long log = volumes().identity(VolumeName.parse(volume));
-            return LogHead.read(fs, RealWorld.INSTANCE, log).base().hasData();
-          });
-    }
-
-    Volumes volumes() {
-      return new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
-    }
-
-    void write(int block, int count) throws AshlarException {
-      try (AttachedVolume volume = volumes().attach(VolumeName.parse("vm"), MEMORY)) {
-        StoreFixture.write(volume, tags, block, count, changes + 1);
-      }
-    }
-
-    void put(String name, int blocks) throws IOException {
-      Path local = Files.write(dir.resolve("local"), FixtureFiles.bytes(changes, blocks * BLOCK));
-      run("put " + local + " " + DIRECTORY + "/" + name);
-    }
-
-    List<ReplicaState> sides() throws AshlarException {
-      return fs.snapshots().replicas(0, "").stream()
-          .filter(side -> List.of(DIRECTORY, "vm").contains(side.name()))
-          .toList();
-    }
-
-    void assertRoles(String directory, String volume) {
-      String list = run("replication list");
-      assertEquals(
-          List.of(DIRECTORY + " " + directory, "vm " + volume),
-          list.lines()
-              .map(line -> line.replaceFirst("(\\S+) +(\\S+).*", "$1 $2"))
-              .filter(line -> line.startsWith(DIRECTORY + " ") || line.startsWith("vm "))
-              .sorted()
-              .toList(),
-          list);
-    }
-
-    void assertReadOnly() {
-      String refusal = attempt("mkdir " + DIRECTORY + "/new").err();
-      assertTrue(refusal.contains("read-only"), refusal);
-      AshlarException failure = assertThrows(AshlarException.class, () -> write(0, 1));
-      assertEquals(ErrorReason.READ_ONLY_COPY, failure.reason(), failure::toString);
-    }
-
-    String[] arguments(String line) {
-      return (line + " --cluster=" + cluster.address()).split(" ", -1);
-    }
-
-    CommandRun attempt(String line) {
-      return CommandRun.of(Map.of(), new byte[0], arguments(line));
-    }
-
-    String run(String line) {
-      return attempt(line).asText().mustSucceed().out();
-    }
-
-    String released(String line) {
-      return Releases.java(Releases.jars(RELEASE), Releases.MAIN, arguments(line))
-          .mustSucceed()
-          .out();
-    }
-
-    @Override
-    public void close() {
-      fs.close();
-      cluster.close();
+  private void withS3(ReleasedSite site, Consumer<S3Client> requests) throws IOException {
+    try (S3Gateway gateway =
+            new S3Gateway(
+                site.fs,
+                new S3Gateway.Settings(
+                    new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+                    "/buckets",
+                    "",
+                    null,
+                    Duration.ofHours(1),
+                    HttpServer.Limits.DEFAULT,
+                    false,
+                    StorageClasses.NONE),
+                InstantSource.system(),
+                (_, _, _, _) -> {});
+        S3Client s3 = S3GatewayTest.connect("127.0.0.1:" + gateway.port(), key)) {
+      requests.accept(s3);
     }
   }
 }

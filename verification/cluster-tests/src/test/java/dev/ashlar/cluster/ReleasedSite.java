@@ -1,0 +1,96 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.torture.Await;
+import dev.ashlar.volume.Volumes;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/** A cluster that an earlier release runs, until this JVM takes over its directories. */
+class ReleasedSite implements AutoCloseable {
+  static final Duration LIMIT = Duration.ofMinutes(3);
+
+  final InProcessCluster cluster;
+  AshlarFileSystem fs;
+  private final String release;
+  private final List<Process> processes = new ArrayList<>();
+
+  ReleasedSite(String release, Path dir) throws IOException {
+    this.release = release;
+    cluster = new InProcessCluster(Files.createDirectories(dir), 1, 1).empty();
+    cluster.layout(1, "mirror-1");
+    var _ = start(dir.resolve("master.log"), cluster.masterArguments());
+    var _ = start(dir.resolve("server.log"), cluster.serverArguments(1));
+    fs = cluster.connect();
+  }
+
+  /** Starts the release's program, which runs until the upgrade at the latest. */
+  final Process start(Path log, String... arguments) throws IOException {
+    processes.add(Releases.start(release, log, arguments));
+    return processes.getLast();
+  }
+
+  void awaitDisks() {
+    Await.until("the old servers", LIMIT, () -> !fs.admin().status().groups().isEmpty());
+  }
+
+  void upgrade() throws IOException {
+    assertTrue(fs.featureLevel() < FeatureLevel.LATEST);
+    fs.close();
+    killAll();
+    cluster.start();
+    run("upgrade");
+    fs = cluster.connect();
+    assertEquals(FeatureLevel.LATEST, fs.featureLevel());
+  }
+
+  private void killAll() {
+    for (Process process : processes) {
+      List<ProcessHandle> children = process.descendants().toList();
+      process.destroyForcibly().onExit().join();
+      children.forEach(ProcessHandle::destroyForcibly);
+    }
+    processes.clear();
+  }
+
+  Volumes volumes() {
+    return new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
+  }
+
+  String[] arguments(String line) {
+    return (line + " --cluster=" + cluster.address()).split(" ", -1);
+  }
+
+  CommandRun attempt(String line) {
+    return CommandRun.of(Map.of(), new byte[0], arguments(line));
+  }
+
+  /** Runs a command with the present program. */
+  String run(String line) {
+    return attempt(line).asText().mustSucceed().out();
+  }
+
+  /** Runs a command with the release's program. */
+  String released(String line) {
+    return Releases.java(Releases.jars(release), Releases.MAIN, arguments(line))
+        .mustSucceed()
+        .out();
+  }
+
+  @Override
+  public void close() {
+    killAll();
+    fs.close();
+    cluster.close();
+  }
+}
