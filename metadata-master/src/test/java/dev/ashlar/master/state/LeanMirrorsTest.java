@@ -54,8 +54,15 @@ final class LeanMirrorsTest {
   }
 
   @ParameterizedTest
+  @CsvSource({"3333 3333 3333, mirror-2, 68, 70, false", "66 66 66, mirror-2, 78, 80, true"})
+  void allDataCanBeRewrittenAndReturnsToItsPolicy(
+      String layout, String mirror, int mirrorPercent, int percent, boolean rebuilds)
+      throws AshlarException {
+    rewriteAndHeal(layout, mirror, mirrorPercent, percent, rebuilds);
+  }
+
+  @ParameterizedTest
   @CsvSource({
-    "3333 3333 3333, mirror-2, 68, 70, false",
     "3333 3333 3333, mirror-2, 50, 75, false",
     "3333 3333 3333, mirror-2, 40, 70, false",
     "3333 3333 3333, mirror-2, 25, 75, false",
@@ -64,10 +71,16 @@ final class LeanMirrorsTest {
     "3333 3333 3333, mirror-2, 15, 80, true",
     "3333 3333 3333, mirror-3, 20, 80, true",
     "666 666 666, mirror-2, 50, 80, true",
-    "66 66 66, mirror-2, 78, 80, true",
     "33 33 33 33 33, mirror-2, 78, 80, true"
   })
-  void allDataCanBeRewrittenAndReturnsToItsPolicy(
+  @Tag("slow")
+  void dataOfOtherMixesAndLayoutsDoesTheSame(
+      String layout, String mirror, int mirrorPercent, int percent, boolean rebuilds)
+      throws AshlarException {
+    rewriteAndHeal(layout, mirror, mirrorPercent, percent, rebuilds);
+  }
+
+  private static void rewriteAndHeal(
       String layout, String mirror, int mirrorPercent, int percent, boolean rebuilds)
       throws AshlarException {
     Mixed data = Mixed.of(layout, mirror, mirrorPercent, percent);

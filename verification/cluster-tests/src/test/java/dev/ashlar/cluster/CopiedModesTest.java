@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -91,7 +92,17 @@ class CopiedModesTest {
     return Files.setAttribute(Files.writeString(dir.resolve(name), "x"), "unix:mode", mode);
   }
 
-  /** Runs a line of commands, in which $T is the test's directory in the cluster. */
+  /**
+   * Runs a command in this JVM. $T is the test's directory in the cluster, and $L the local one.
+   */
+  private byte[] run(String line, byte... input) {
+    String[] words = line.replace("$T", top).replace("$L", dir.toString()).split(" ", -1);
+    CommandRun run = CommandRun.of(Map.of("ASHLAR_CLUSTER", cluster.address()), input, words);
+    assertEquals(0, run.exit(), run.err());
+    return run.out();
+  }
+
+  /** Runs a line of commands as processes, which can have a umask of their own. */
   private void shell(String line) throws IOException {
     Shell.run(
             Duration.ofMinutes(2),
@@ -145,7 +156,9 @@ class CopiedModesTest {
     Files.setAttribute(source, "unix:mode", 0755);
     Path target = Files.createDirectories(dir.resolve("get/d"));
     Files.setAttribute(target, "unix:mode", 0700);
-    shell("$A cp -r $T/from/d $T/cp; $A put -r from/d $T/put; $A get -r $T/from/d get");
+    run("cp -r $T/from/d $T/cp");
+    run("put -r $L/from/d $T/put");
+    run("get -r $T/from/d $L/get");
     assertMode(0700, "/cp/d");
     assertMode(0700, "/put/d");
     assertMode(0700, target);
@@ -156,7 +169,9 @@ class CopiedModesTest {
     fs.setxattr(file("/shared", 0600), Acl.ACCESS, ONE_FRIEND, false, false);
     boolean hasAcls = Libc.changeXattr(local("shared", 0600), Acl.ACCESS, ONE_FRIEND);
     local("program", 04755);
-    shell("$A get -r $T/shared got; $A put -r shared program $T/.; $A put shared $T/put");
+    run("get -r $T/shared $L/got");
+    run("put -r $L/shared $L/program $T/.");
+    run("put $L/shared $T/put");
     assertMode(0600, dir.resolve("got"));
     assertMode(0755, "/program");
     if (hasAcls) {
@@ -181,12 +196,12 @@ class CopiedModesTest {
   void parentsOfAReplicaFollowTheSource() throws IOException {
     fs.mkdirs(top + "/home/alice/projects", 0755);
     fs.setattr(attr("/home/alice").inode(), AttrChange.NONE.uid(5).gid(6).mode(0710));
-    shell(
-        """
-        $A replicate $T/home/alice/projects --to $ASHLAR_CLUSTER --as $T/site/alice/projects
-        $A snapshot create $T/home/alice/projects@s
-        $A send $T/home/alice/projects@s | $A receive $T/stream/projects
-        """);
+    run(
+        "replicate $T/home/alice/projects --to "
+            + cluster.address()
+            + " --as $T/site/alice/projects");
+    run("snapshot create $T/home/alice/projects@s");
+    run("receive $T/stream/projects", run("send $T/home/alice/projects@s"));
     assertMode(0755, "/site");
     assertMode(0710, "/site/alice");
     assertEquals(5, attr("/site/alice").uid());

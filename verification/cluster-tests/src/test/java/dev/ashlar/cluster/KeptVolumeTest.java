@@ -193,11 +193,21 @@ class KeptVolumeTest extends StoreFixture {
     return new Volumes(client.files(), RealWorld.INSTANCE, "late", Duration.ofSeconds(30));
   }
 
-  /** Before each of its changes in turn, the command loses its lease and its volume's name. */
   @ParameterizedTest
-  @ValueSource(
-      strings = {"discard", "keep", "rollback", "rename", "snapshot", "unsnapshot", "shrink"})
+  @ValueSource(strings = {"rollback", "discard"})
   void pausedCommandLeavesTheNextVolumeOfThatNameAlone(String command) throws IOException {
+    pauseAtEachStep(command);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"keep", "rename", "snapshot", "unsnapshot", "shrink"})
+  @Tag("slow")
+  void otherPausedCommandsLeaveItAloneToo(String command) throws IOException {
+    pauseAtEachStep(command);
+  }
+
+  /** Before each of its changes in turn, the command loses its lease and its volume's name. */
+  private void pauseAtEachStep(String command) throws IOException {
     for (int step = 0; ; step++) {
       String volume = command + step;
       var _ = createFilled(volume, 4);

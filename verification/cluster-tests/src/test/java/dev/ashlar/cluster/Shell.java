@@ -55,7 +55,9 @@ final class Shell {
           "mkdir",
           "rm",
           "put",
-          "get");
+          "get",
+          "cp",
+          "volume");
 
   private Shell() {}
 

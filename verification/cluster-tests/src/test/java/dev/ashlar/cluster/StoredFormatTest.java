@@ -44,19 +44,19 @@ final class StoredFormatTest {
    * After a reboot the stores are rebuilt from snapshot and logs; otherwise they are used as is.
    */
   @ParameterizedTest
-  @CsvSource({
-    "1, true",
-    "1, false",
-    "2, true",
-    "2, false",
-    "3, true",
-    "3, false",
-    "4, true",
-    "4, false",
-    "5, false",
-    "6, true"
-  })
+  @CsvSource({"1, true", "2, false", "3, true", "4, true", "5, false", "6, true"})
   void opensUpgradesAndReadsEverything(int level, boolean rebooted) throws Exception {
+    openUpgradeAndRead(level, rebooted);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, false", "2, true", "3, false", "4, false"})
+  @Tag("slow")
+  void opensTheEarlyLevelsTheOtherWay(int level, boolean rebooted) throws Exception {
+    openUpgradeAndRead(level, rebooted);
+  }
+
+  private void openUpgradeAndRead(int level, boolean rebooted) throws Exception {
     unpack("level-" + level, rebooted);
     try (InProcessCluster cluster = storedCluster();
         AshlarFileSystem fs = cluster.connect()) {

@@ -4,7 +4,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Converts volumes of release 0.6.0, with a kill after ever more steps. */
-@Tag("extended")
+@Tag("slow")
 final class VolumeConversionTest extends ConversionFixture {
   @Override
   int largeMib() {

@@ -12,6 +12,8 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.FieldSource;
 
 /** Runs the simulation with fixed seeds. {@code ashlar simulate} runs any others. */
 class SimulationTest {
@@ -42,9 +44,17 @@ class SimulationTest {
     var _ = runOnce(BROADEST_SEED);
   }
 
-  @Test
+  @ParameterizedTest
+  @FieldSource("FURTHER_SEEDS")
   @Tag("extended")
-  void seedsViolateNoInvariantAndExerciseEverySituation() {
+  void furtherSeedViolatesNoInvariant(long seed) {
+    var _ = runOnce(seed);
+  }
+
+  /** It needs all seeds in one JVM, and so would repeat the broadest in CI. */
+  @Test
+  @Tag("slow")
+  void seedsExerciseEverySituation() {
     Set<Coverage> missing = EnumSet.allOf(Coverage.class);
     missing.removeAll(runOnce(BROADEST_SEED).coverage().keySet());
     FURTHER_SEEDS.forEach(seed -> missing.removeAll(runOnce(seed).coverage().keySet()));

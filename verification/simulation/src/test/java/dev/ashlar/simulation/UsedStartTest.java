@@ -8,16 +8,18 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the runs that start with a used cluster. */
 class UsedStartTest {
-  /** One seed has 3 x 3 disks, and one 3 x 2. Seeds with a volume take longer, and are slow. */
-  private static final List<Long> CI_SEEDS = List.of(8L, 14L);
+  /** It has no volume, which would take longer. */
+  private static final long CI_SEED = 14;
+
+  private static final List<Long> SLOW_SEEDS = List.of(0L, 3L, 5L, 6L, 8L, 10L, 11L, 16L, 17L);
 
   @Test
   void halfOfTheSeedsStartUsedAndCoverEveryLayout() {
@@ -38,25 +40,24 @@ class UsedStartTest {
   }
 
   @Test
-  void seedsThatCiRunsStartUsedOnBothSmallLayouts() {
-    assertEquals(
-        Set.of("3 x 2", "3 x 3"),
-        CI_SEEDS.stream()
+  void fixedSeedsStartUsedAndCoverBothSmallLayouts() {
+    List<Hardware> drawn =
+        Stream.concat(Stream.of(CI_SEED), SLOW_SEEDS.stream())
             .map(seed -> Plan.of(seed, 1).hardware())
-            .filter(Hardware::used)
-            .map(UsedStartTest::layout)
-            .collect(Collectors.toSet()));
+            .toList();
+    assertTrue(drawn.stream().allMatch(Hardware::used));
+    assertTrue(
+        drawn.stream().map(UsedStartTest::layout).toList().containsAll(Set.of("3 x 2", "3 x 3")));
   }
 
-  @ParameterizedTest
-  @FieldSource("CI_SEEDS")
+  @Test
   @Tag("extended")
-  void failureLeavesTheClientsTheirSpace(long seed) {
-    run(seed);
+  void failureLeavesTheClientsTheirSpace() {
+    run(CI_SEED);
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {0, 3, 5, 6, 10, 11, 16, 17})
+  @FieldSource("SLOW_SEEDS")
   @Tag("slow")
   void failuresInEachLayoutLeaveTheClientsTheirSpace(long seed) {
     run(seed);
