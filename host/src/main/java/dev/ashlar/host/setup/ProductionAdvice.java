@@ -5,7 +5,10 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.ObjectStore;
+import dev.ashlar.client.Paths;
 import dev.ashlar.host.setup.HostChecks.Finding;
+import dev.ashlar.protocol.internal.ClientProcess;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.security.Credentials;
@@ -15,6 +18,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
@@ -31,12 +36,31 @@ final class ProductionAdvice {
         .toList();
   }
 
-  private static Finding aboutOpenBucket(String name) {
+  /** The default directory of the buckets, and those of the gateways that run. */
+  static Set<String> bucketRoots(List<ClientProcess> processes) {
+    Set<String> roots = new TreeSet<>(Set.of(ObjectStore.DEFAULT_ROOT));
+    for (ClientProcess process : processes) {
+      int end = process.detail().lastIndexOf(" at "); // a gateway reports "ROOT at ADDRESS"
+      if (process.kind().equals("s3") && process.detail().startsWith("/") && end > 0) {
+        roots.add(Paths.normalize(process.detail().substring(0, end)));
+      }
+    }
+    return roots;
+  }
+
+  private static Finding aboutOpenBucket(String path) {
+    String root = Paths.parent(path);
+    String name = Paths.name(path);
     return finding(
         "open bucket",
         false,
-        "Other users of the cluster can read the bucket " + name + " as files, without an S3 key",
-        "ashlar s3 bucket close " + (name.startsWith("-") ? "-- " : "") + ShellWords.quote(name));
+        "Other users of the cluster can read the bucket " + path + " as files, without an S3 key",
+        "ashlar s3 bucket close "
+            + (root.equals(ObjectStore.DEFAULT_ROOT)
+                ? ""
+                : "--root " + ShellWords.quote(root) + " ")
+            + (name.startsWith("-") ? "-- " : "")
+            + ShellWords.quote(name));
   }
 
   private static List<Finding> precautions(Safeguards cluster) {

@@ -5,10 +5,10 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.DiskDetailsQuery;
+import dev.ashlar.cli.internal.ProcessesQuery;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.client.ObjectStore;
 import dev.ashlar.host.admin.Confirmation;
 import dev.ashlar.host.admin.RecoveryCompletion;
 import dev.ashlar.host.admin.RecoverySources;
@@ -43,6 +43,7 @@ import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -120,12 +121,21 @@ record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Mas
     }
   }
 
-  /** The buckets in the default directory whose modes let a group or all users list them. */
+  /** The paths of the buckets whose modes let a group or all users list them. */
   private List<String> openBuckets() throws AshlarException {
+    List<String> open = new ArrayList<>();
+    for (String root : ProductionAdvice.bucketRoots(ProcessesQuery.fetch(fs.admin()).clients())) {
+      open.addAll(openBuckets(root));
+    }
+    return open;
+  }
+
+  private List<String> openBuckets(String path) throws AshlarException {
     Attr root =
         Calls.orNull(
-            () -> fs.resolve(ObjectStore.DEFAULT_ROOT).attr(),
+            () -> fs.resolve(path).attr(),
             ErrorCode.NOT_FOUND,
+            ErrorCode.NOT_DIRECTORY,
             ErrorCode.PERMISSION);
     List<String> open = new ArrayList<>();
     for (String after = ""; root != null && root.isDirectory() && after != null; ) {
@@ -133,7 +143,7 @@ record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Mas
       page.entries().stream()
           .filter(entry -> entry.attr().isDirectory() && !entry.name().startsWith("."))
           .filter(entry -> (entry.attr().mode() & 0044) != 0)
-          .forEach(entry -> open.add(entry.name()));
+          .forEach(entry -> open.add(Subtrees.child(path, entry.name())));
       after = page.more() ? page.entries().getLast().name() : null;
     }
     return open;

@@ -9,7 +9,7 @@ import java.util.List;
  * @param ping whether an outside monitor gets a periodic ping
  * @param snapshotSchedule whether a directory or a volume has one
  * @param secondSite whether the cluster is the source or the copy of a replication
- * @param openBuckets the S3 buckets that other users can list as directories
+ * @param openBuckets the paths of the S3 buckets that other users can list as directories
  */
 record Safeguards(
     boolean notifications,

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.linux.Programs;
+import dev.ashlar.protocol.internal.ClientProcess;
 import dev.ashlar.protocol.message.Inventory;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -99,5 +100,20 @@ class HostChecksTest {
     Programs.Result result = Programs.run(command);
 
     assertEquals(exitCode, result.exitCode(), result::errors);
+  }
+
+  @Test
+  void openBucketsAreSoughtBelowTheRootOfEachGateway() {
+    assertEquals(
+        Set.of("/buckets", "/look at me"),
+        ProductionAdvice.bucketRoots(
+            List.of(
+                new ClientProcess("s3", "h", 1, "", "/look at me/ at 127.0.0.1:9000"),
+                new ClientProcess("mount", "h", 2, "", "/home on /mnt at noon"))));
+    String advice =
+        ProductionAdvice.about(new Safeguards(true, true, true, true, List.of("/look at me/b")))
+            .getLast()
+            .toString();
+    assertTrue(advice.contains("ashlar s3 bucket close --root '/look at me' b"), advice);
   }
 }
