@@ -71,7 +71,10 @@ public final class CommitOptions {
     return new CommitOptions(xattrs, condition, directoryMode | CommitFiles.Name.IMPLICIT, owner);
   }
 
-  /** Gives the file an owner, if the credentials have no uid. */
+  /**
+   * Gives the file an owner, if the credentials have no uid. Otherwise, or if the owner's uid is
+   * -1, the file may get only the group.
+   */
   public CommitOptions withOwner(Owner newOwner) {
     return new CommitOptions(xattrs, condition, directoryMode, newOwner);
   }

@@ -9,10 +9,13 @@ import dev.ashlar.client.internal.session.ClientSettings;
 import dev.ashlar.client.internal.session.Names;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
@@ -175,22 +178,40 @@ final class NewFileWriter implements FileWriter {
       long timeNs,
       @Nullable Owner owner)
       throws AshlarException {
-    Attr staged = stream.staged();
-    if (!new Owner(staged.uid(), staged.gid()).equals(owner)) {
-      offerTo(fs, staged.inode(), owner);
-    }
+    offerTo(fs, stream.staged(), owner);
     return stream.commit(name, timeNs);
   }
 
-  /** Gives a file without a name its owner, if there is one and the credentials allow it. */
-  static void offerTo(AshlarFileSystem fs, long staged, @Nullable Owner owner)
+  /** Gives a file without a name its owner, or else the group, if the credentials allow it. */
+  static void offerTo(AshlarFileSystem fs, Attr staged, @Nullable Owner owner)
       throws AshlarException {
-    if (owner != null) {
-      var _ =
-          Calls.attempt(
-              () -> fs.setattr(staged, AttrChange.NONE.uid(owner.uid()).gid(owner.gid())),
-              ErrorCode.PERMISSION);
+    if (owner == null) {
+      return;
     }
+    AttrChange group = AttrChange.NONE.gid(owner.gid());
+    boolean given =
+        owner.uid() != -1
+            && owner.uid() != staged.uid()
+            && Calls.attempt(
+                () -> fs.setattr(staged.inode(), group.uid(owner.uid())), ErrorCode.PERMISSION);
+    if (!given && owner.gid() != staged.gid()) {
+      var _ = Calls.attempt(() -> fs.setattr(staged.inode(), group), ErrorCode.PERMISSION);
+    }
+  }
+
+  /** A pack gives a user's files the primary group, and a default retention would fix that one. */
+  private boolean needsGroupFirst(long directory, @Nullable Owner owner) throws AshlarException {
+    Credentials credentials = fs.credentials();
+    Caller user = credentials == null ? null : Caller.of(credentials.identity());
+    return owner != null
+        && user != null
+        && user.uid() != 0
+        && user.gid() != owner.gid()
+        && Calls.attempt(
+            () -> fs.getxattr(directory, ObjectLock.XATTR),
+            ErrorCode.NO_ATTRIBUTE,
+            ErrorCode.INVALID,
+            ErrorCode.PERMISSION);
   }
 
   private Attr commitBuffered(CommitFiles.Name name, long timeNs, @Nullable Owner owner)
@@ -198,9 +219,14 @@ final class NewFileWriter implements FileWriter {
     ClientSettings config = fs.services().config();
     Owner ids = Objects.requireNonNullElse(owner, new Owner(config.uid(), config.gid()));
     CommitFiles.Created target =
-        new CommitFiles.Created(options.mode(), ids.uid(), ids.gid(), options.policy());
+        new CommitFiles.Created(
+            options.mode(),
+            ids.uid() == -1 ? config.uid() : ids.uid(),
+            ids.gid(),
+            options.policy());
     SmallFile file = SmallFile.created(target, name, buffered.duplicate().flip(), timeNs);
-    Optional<Attr> packed = fs.smallFiles().commit(file);
+    Optional<Attr> packed =
+        needsGroupFirst(name.parent(), owner) ? Optional.empty() : fs.smallFiles().commit(file);
     PutOptions alone = new PutOptions(name, options.mode(), options.policy(), file.bytes());
     return packed.isPresent() ? packed.get() : writeAlone(fs, alone, file.content(), timeNs, owner);
   }

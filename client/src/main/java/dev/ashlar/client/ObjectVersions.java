@@ -266,6 +266,13 @@ public final class ObjectVersions {
     }
   }
 
+  /** See {@link ObjectCommand.HideVersion}. Below feature level 8 it adds no delete marker. */
+  public ObjectReply.Placed hide(long inode) throws AshlarException {
+    return services.level().recentlyAtLeast(FeatureLevel.VERSIONED_FILE_COMMANDS)
+        ? services.masters().submit(new ObjectCommand.HideVersion(inode), ObjectReply.Placed.class)
+        : move(inode, 0);
+  }
+
   /** See {@link ObjectCommand.MoveVersion}. */
   public ObjectReply.Placed move(long inode, long directory) throws AshlarException {
     return services

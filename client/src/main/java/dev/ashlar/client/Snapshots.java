@@ -165,6 +165,22 @@ public final class Snapshots {
     return lease::close;
   }
 
+  /**
+   * Makes this client's reads of a snapshot's inodes fail with CONFLICT once it is removed. A later
+   * snapshot can get the same inode numbers. Unlike a hold, a pin outlasts any pause.
+   */
+  public Hold pin(TreeReply.Snapshot snapshot) {
+    return services.masters().pins().pin(snapshot)::run;
+  }
+
+  /**
+   * Pins all present snapshots until the client is closed. It then cannot read the inodes of later
+   * ones, so this suits a program that makes one copy.
+   */
+  public void pinExisting() throws AshlarException {
+    services.masters().pins().pinExisting();
+  }
+
   /** The locks and holds of a directory's snapshots, by the names of those that have any. */
   public Map<String, TreeReply.Protection> protections(long directory) throws AshlarException {
     return protections(directory, "");

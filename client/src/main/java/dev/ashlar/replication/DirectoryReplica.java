@@ -157,7 +157,16 @@ public record DirectoryReplica(
   }
 
   private Snapshots.Hold holdWhileOpen(@Nullable Point snapshot) throws AshlarException {
-    return snapshot == null ? () -> {} : fs.snapshots().holdWhileOpen(directory(), snapshot.name());
+    if (snapshot == null) {
+      return () -> {};
+    }
+    TreeReply.Snapshot found = get(snapshot);
+    Snapshots.Hold hold = fs.snapshots().holdWhileOpen(directory(), snapshot.name());
+    Snapshots.Hold pin = fs.snapshots().pin(found);
+    return () -> {
+      pin.close();
+      hold.close();
+    };
   }
 
   @Override

@@ -6,7 +6,6 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
@@ -80,6 +79,19 @@ public final class Restorer {
       Consumer<Snapshot> onSafety,
       Consumer<String> notices)
       throws IOException {
+    try (Snapshots.Hold _ = fs.snapshots().pin(snapshot)) {
+      restorePinned(fs, world, snapshot, path, onSafety, notices);
+    }
+  }
+
+  private static void restorePinned(
+      AshlarFileSystem fs,
+      World world,
+      Snapshot snapshot,
+      List<String> path,
+      Consumer<Snapshot> onSafety,
+      Consumer<String> notices)
+      throws IOException {
     String whole = Paths.normalize(Subtrees.child(snapshot.path(), String.join("/", path)));
     String volumes = volumePath(fs) + "/";
     if ((whole + "/").startsWith(volumes)) {
@@ -133,7 +145,9 @@ public final class Restorer {
       Restorer restorer = new Restorer(fs, world, lock, snapshot);
       restorer.requireFit(path, skipped);
       restorer.restoreOrUndo(path, skipped, expiring, onSafety, notices);
-      restorer.restoreSettings(path, live.size(), skipped, notices);
+      fs.guard()
+          .snapshot(snapshot)
+          .run(() -> restorer.restoreSettings(path, live.size(), skipped, notices));
       if (path.isEmpty()) {
         // Last, because its marker may be the snapshot that is restored.
         TreeReceiver.forgetInterrupted(fs, snapshot.directory());
@@ -208,10 +222,7 @@ public final class Restorer {
                   + " is a safety snapshot: it expires in a week, or sooner if space is short. Copy from it whatever you still need");
         }
         try {
-          requireSnapshot("Nothing was restored");
           restorePart(safety, path, skipped, TreeEditor.Mode.RESTORE, notices);
-          requireSnapshot(
-              "The directory may have files of another snapshot: restore " + safety.name());
           overdraft.requireFit();
         } catch (AshlarException e) {
           if (DirectoryQuotas.isExceeded(e) && overdraft.isOpen()) {
@@ -235,21 +246,6 @@ public final class Restorer {
     }
   }
 
-  /**
-   * The inodes of a snapshot name its slot, which a later snapshot can get. What was read is
-   * therefore right only if the snapshot still exists afterwards.
-   */
-  private void requireSnapshot(String consequence) throws AshlarException {
-    if (fs.snapshots().listWithSafetySnapshots(snapshot.directory()).stream()
-        .noneMatch(each -> each.id() == snapshot.id())) {
-      throw new AshlarException(
-          ErrorCode.CONFLICT,
-          "The snapshot " + snapshot.name() + " was removed during the restore. " + consequence,
-          ErrorReason.TARGET_CHANGED,
-          "");
-    }
-  }
-
   private void restorePart(
       Snapshot safety,
       List<String> path,
@@ -257,8 +253,12 @@ public final class Restorer {
       TreeEditor.Mode mode,
       Consumer<String> notices)
       throws IOException {
-    Part part = part(safety.root(), path);
-    try (TreeEditor editor = new TreeEditor(fs, lock.posix(), world, part.top, safety, mode);
+    Part part;
+    try (Snapshots.Hold _ = fs.snapshots().pin(safety)) {
+      part = part(safety.root(), path);
+    }
+    try (Snapshots.Hold _ = fs.snapshots().pin(snapshot);
+        TreeEditor editor = new TreeEditor(fs, lock.posix(), world, part.top, safety, mode);
         TreeSender sender = new TreeSender(fs, world, editor, editor)) {
       sender.skip(skipped, notices);
       part.records.visit(sender);
@@ -290,7 +290,7 @@ public final class Restorer {
             .named(SnapshotIds.inode(parent), created, found.inode())
             .run(() -> fs.unlink(SnapshotIds.inode(parent), created));
       } else if (found != null) {
-        new Trees(fs, world).delete(SnapshotIds.inode(parent), created, found);
+        new Trees(fs, world, true).delete(SnapshotIds.inode(parent), created, found);
       }
     }
     return failed;
@@ -305,7 +305,6 @@ public final class Restorer {
       List<String> path, int existed, Predicate<String> skipped, Consumer<String> notices)
       throws AshlarException {
     List<TreeReply.FrozenSettings> settings = fs.snapshots().settings(snapshot.root());
-    requireSnapshot("Its files are back, but not its quotas and schedules");
     for (TreeReply.FrozenSettings old : settings) {
       List<String> names =
           Stream.of(old.path().split("/", -1)).filter(name -> !name.isEmpty()).toList();

@@ -72,6 +72,6 @@ final class Trash {
 
   /** Deletes this directory with all that is left in it. */
   void delete(World world) throws IOException {
-    new Trees(fs, world).delete(parent, name);
+    new Trees(fs, world, true).delete(parent, name);
   }
 }

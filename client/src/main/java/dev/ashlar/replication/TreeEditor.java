@@ -3,6 +3,7 @@ package dev.ashlar.replication;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.Acl;
@@ -88,9 +89,11 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
   private final VolumeGuard volumes;
   private final VersionEditor versions;
   private final int slot;
+  private final Snapshots.Hold pin;
   private final Deque<Directory> directories = new ArrayDeque<>();
   private @Nullable Open open;
   private String entered = "";
+  private String replaced = "";
 
   /** The kinds of record come in phases, and each sees all effects of the one before. */
   private int phase;
@@ -123,6 +126,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
         new VersionEditor(
             fs, root, keepsHistory ? new BucketPaths(fs, frozen) : null, !mode.isLocal());
     volumes = new VolumeGuard(fs);
+    pin = fs.snapshots().pin(snapshot);
   }
 
   static AshlarException invalid(String reason) {
@@ -216,6 +220,10 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     return versions.hasLock(live) || !Calls.attempt(() -> fs.getattr(live), ErrorCode.NOT_FOUND);
   }
 
+  boolean keepsHistoryOf(String basePath) throws AshlarException {
+    return versions.keepsHistoryOf(basePath);
+  }
+
   /** Whether an object of the base stays as it is, whatever the records say. */
   boolean keeps(String basePath) throws AshlarException {
     return versions.isKept(basePath);
@@ -272,6 +280,11 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     }
   }
 
+  /** Announces that the file of the next {@link Change.Detach} gets another in its place. */
+  void expectSuccessor(String basePath) {
+    replaced = basePath;
+  }
+
   private void detach(Change.Detach m) throws IOException {
     beginPhase(0);
     BasePaths.Found old = base.entry(m.basePath());
@@ -323,12 +336,13 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
   private void detach(String path, BasePaths.Found old, boolean needed) throws IOException {
     boolean isFile = NodeType.of(old.attr()) == NodeType.FILE;
     boolean isHistory = isFile && !needed && versions.keepsHistoryOf(path);
+    boolean vacates = !path.equals(replaced);
     boolean kept = needed || old.attr().isDirectory() || !mode.isLocal();
     if (kept) {
       trash.create();
     }
     tasks.run(() -> {
-      if (isFile && versions.detach(old.inode(), isHistory)) {
+      if (isFile && versions.detach(old.inode(), isHistory, vacates)) {
         return;
       }
       Attr live = find(fs, old.parent(), old.name());
@@ -534,7 +548,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
   private Attr successor(BasePaths.Found old, Attr live, boolean keep) throws AshlarException {
     if (old.name().startsWith(ObjectVersion.RESERVED)
         || versions.wasDetached(live.inode())
-        || !versions.detach(live.inode(), keep)) {
+        || !versions.detach(live.inode(), keep, false)) {
       versions.unlock(live.inode());
       return live;
     }
@@ -584,7 +598,6 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
 
   private void end(Change.@Nullable Metadata wanted) throws IOException {
     beginPhase(3);
-    versions.markVacantKeys(tasks);
     versions.finish();
     trash.delete(world);
     if (wanted != null) {
@@ -596,6 +609,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
   @Override
   public void close() {
     tasks.close();
+    pin.close();
     if (open != null && open.content != null) {
       open.content.abort();
     }

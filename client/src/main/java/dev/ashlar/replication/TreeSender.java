@@ -208,10 +208,11 @@ final class TreeSender implements AutoCloseable {
       sendObject(before, null, entry.attr(), (metadata, _) -> new Change.Update(path, metadata));
     } else {
       if (before != null) {
+        Attr successor = directories.isEmpty() ? entry.attr() : null;
         if (local != null && before.isDirectory()) {
-          detachFilesBelow(path, before, new Locator(fs, 0));
+          detachFilesBelow(path, before, successor, new Locator(fs, 0));
         }
-        emit(new Change.Detach(path, false));
+        emitDetach(path, false, successor);
       }
       emit(new Change.Enter("/"));
       for (MasterReply.Entry directory : directories) {
@@ -236,14 +237,31 @@ final class TreeSender implements AutoCloseable {
     if (old != null && !stays(path) && !isPinned(entry.oldPath())) {
       boolean needed = (local == null && old.isDirectory()) || remains(path, old, inNew);
       if (old.isDirectory() && !needed) {
-        detachFilesBelow(path, old, inNew);
+        detachFilesBelow(path, old, null, inNew);
       }
-      emit(new Change.Detach(path, needed));
+      emitDetach(path, needed, entry.after());
     }
   }
 
-  /** Makes room under a quota before a restore adds anything. */
-  private void detachFilesBelow(String path, Attr directory, Locator inNew) throws IOException {
+  /**
+   * @param successor what the new state has under the same name
+   */
+  private void emitDetach(String path, boolean needed, @Nullable Attr successor)
+      throws IOException {
+    TreeEditor editor = local;
+    if (editor != null && successor != null && NodeType.of(successor) == NodeType.FILE) {
+      tasks.then(() -> editor.expectSuccessor(path));
+    }
+    emit(new Change.Detach(path, needed));
+  }
+
+  /**
+   * Makes room under a quota before a restore adds anything.
+   *
+   * @param successor what will be created in its place, if that is known
+   */
+  private void detachFilesBelow(
+      String path, Attr directory, @Nullable Attr successor, Locator inNew) throws IOException {
     Subtrees.walk(
         Subtrees.committed(fs, inNew::prefetch),
         0,
@@ -253,7 +271,14 @@ final class TreeSender implements AutoCloseable {
           boolean removed =
               !(local != null && local.keeps(below)) && !remains(below, entry.attr(), inNew);
           if (removed && !entry.attr().isDirectory()) {
-            emit(new Change.Detach(below, false));
+            Attr next =
+                successor != null
+                        && successor.isDirectory()
+                        && local != null
+                        && local.keepsHistoryOf(below)
+                    ? Subtrees.find(fs, successor.inode(), below.substring(path.length()))
+                    : null;
+            emitDetach(below, false, next);
           }
           return removed && entry.attr().isDirectory();
         });

@@ -16,8 +16,17 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.util.List;
 
-/** Deletes and clones whole trees. Neither is atomic. */
-public record Trees(AshlarFileSystem fs, World world) {
+/**
+ * Deletes and clones whole trees. Neither is atomic.
+ *
+ * @param removesVersions whether a deletion destroys the versions of a bucket, or fails there
+ */
+public record Trees(AshlarFileSystem fs, World world, boolean removesVersions) {
+  /** Its deletions fail at a bucket that has versions. */
+  public Trees(AshlarFileSystem fs, World world) {
+    this(fs, world, false);
+  }
+
   /**
    * Fails with NOT_EMPTY if a directory of the tree has a snapshot, or a quota, a schedule or a
    * policy that the credentials cannot remove, and with PERMISSION if they cannot change one.
@@ -75,6 +84,11 @@ public record Trees(AshlarFileSystem fs, World world) {
               }
 
               @Override
+              protected boolean removesVersions() {
+                return removesVersions;
+              }
+
+              @Override
               protected Attr lookup(long directory, String entry) throws AshlarException {
                 return fs.lookup(directory, entry);
               }
@@ -97,7 +111,7 @@ public record Trees(AshlarFileSystem fs, World world) {
                 return fs.guard().named(directory, entry.name(), entry.attr().inode());
               }
             }) {
-      removal.run(Subtrees.committed(fs), parent, "/", new MasterReply.Entry(name, top));
+      removal.run(Subtrees.committed(fs), parent, name, new MasterReply.Entry(name, top));
       tasks.drain();
     }
   }
@@ -108,7 +122,8 @@ public record Trees(AshlarFileSystem fs, World world) {
    */
   public void cloneInto(TreeReply.Snapshot source, long directory) throws IOException {
     TreeReply.Snapshot empty = fs.snapshots().create(directory, "before-clone");
-    try (TreeLock lock = new TreeLock(fs, directory);
+    try (var _ = fs.snapshots().pin(source);
+        TreeLock lock = new TreeLock(fs, directory);
         TreeEditor editor =
             new TreeEditor(fs, lock.posix(), world, empty.root(), empty, TreeEditor.Mode.REVERT);
         TreeSender sender = new TreeSender(fs, world, editor, editor)) {

@@ -13,14 +13,12 @@ import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.replication.internal.ObjectLocks;
 import dev.ashlar.replication.internal.Subtrees;
-import java.io.IOException;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.jspecify.annotations.Nullable;
@@ -44,9 +42,6 @@ final class VersionEditor {
   private final Map<Long, ObjectReply.Placed> waiting = new ConcurrentHashMap<>();
 
   private final Set<Long> detached = ConcurrentHashMap.newKeySet();
-
-  /** The files that a restore has made old versions, whose keys may need delete markers. */
-  private final Set<Long> superseded = ConcurrentHashMap.newKeySet();
 
   private final Queue<ObjectReply.Placed> vacated = new ConcurrentLinkedQueue<>();
 
@@ -109,18 +104,23 @@ final class VersionEditor {
     return history != null && history.hasSettings(directory);
   }
 
-  /** Makes a file an old version, if it has a lock or is to be kept. Returns whether it did. */
-  boolean detach(long inode, boolean keep) throws AshlarException {
+  /**
+   * Makes a file an old version, if it has a lock or is to be kept. Returns whether it did.
+   *
+   * @param vacates whether its key gets no other file. The delete marker is added in the same step,
+   *     because a restore that is repeated no longer sees the file
+   */
+  boolean detach(long inode, boolean keep, boolean vacates) throws AshlarException {
     boolean hasLock = hasLock(inode);
-    ObjectReply.Placed at = keep || hasLock ? move(inode, 0) : null;
+    ObjectReply.Placed at =
+        keep && vacates
+            ? unlessNoVersion(() -> fs.objects("/").versions().hide(inode))
+            : keep || hasLock ? move(inode, 0) : null;
     if (at != null && hasLock && !at.replacedTwin()) {
       waiting.put(inode, at);
     }
     if (at != null) {
       detached.add(inode);
-    }
-    if (at != null && history != null) {
-      superseded.add(inode);
     }
     return at != null;
   }
@@ -130,11 +130,12 @@ final class VersionEditor {
   }
 
   private ObjectReply.@Nullable Placed move(long inode, long directory) throws AshlarException {
-    return Calls.orNull(
-        () -> fs.objects("/").versions().move(inode, directory),
-        ErrorCode.INVALID,
-        ErrorCode.NOT_FOUND,
-        ErrorCode.IS_DIRECTORY);
+    return unlessNoVersion(() -> fs.objects("/").versions().move(inode, directory));
+  }
+
+  private static ObjectReply.@Nullable Placed unlessNoVersion(
+      Calls.Call<ObjectReply.Placed, AshlarException> move) throws AshlarException {
+    return Calls.orNull(move::run, ErrorCode.INVALID, ErrorCode.NOT_FOUND, ErrorCode.IS_DIRECTORY);
   }
 
   /** Gives a waiting file a name. Returns false for any other. */
@@ -143,7 +144,6 @@ final class VersionEditor {
     if (at == null) {
       return false;
     }
-    superseded.remove(inode);
     if (at.directory() != directory || !at.name().equals(name)) {
       vacated.add(at);
       at = Objects.requireNonNullElse(move(inode, directory), at);
@@ -165,16 +165,6 @@ final class VersionEditor {
     if (history != null) {
       fs.objects("/").versions().settleRestored(inode);
     }
-  }
-
-  /** Adds delete markers to the keys that a restore has left without a file. Call it last. */
-  void markVacantKeys(OrderedTasks tasks) throws IOException {
-    for (long inode : new TreeSet<>(superseded)) {
-      tasks.run(() -> {
-        var _ = Calls.attempt(() -> settle(inode), ErrorCode.NOT_FOUND);
-      });
-    }
-    tasks.drain();
   }
 
   /** Whether a restore must leave an old version wherever it takes a file from its key. */

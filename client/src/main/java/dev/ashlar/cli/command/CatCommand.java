@@ -40,6 +40,7 @@ public final class CatCommand extends FileCommand {
     StandardOutput out = new StandardOutput(terminal);
     try (Connection connection = Connection.open(in);
         Progress progress = Progress.start(command, terminal, skipErrors)) {
+      connection.fs().snapshots().pinExisting();
       SalvagingCopy salvaging = skipErrors ? new SalvagingCopy(progress) : null;
       Tasks tasks = new Tasks(1, sentence -> reportError(out, progress, command, sentence));
       try (Get get = new Get(connection.files(), tasks, progress, salvaging)) {

@@ -71,6 +71,7 @@ public final class CpCommand extends FileCommand {
     List<String> sources = operands.subList(0, operands.size() - 1);
     try (Connection connection = Connection.open(in);
         Progress progress = Progress.start(name(), in.terminal())) {
+      connection.fs().snapshots().pinExisting();
       Destination to = Destination.of(connection.files(), operands.getLast(), !in.has("r"));
       CommandOptions.requireDirectory(sources, operands.getLast(), to.directory() != null);
       Tasks tasks = new Tasks(PARALLEL, sentence -> progress.say("ashlar cp: " + sentence));

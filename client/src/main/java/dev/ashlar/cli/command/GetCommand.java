@@ -68,6 +68,7 @@ public final class GetCommand extends FileCommand {
     CommandOptions.requireDirectory(sources, local, to.directory());
     try (Connection connection = Connection.open(in);
         Progress progress = Progress.start("get", in.terminal(), in.has("skip-errors"))) {
+      connection.fs().snapshots().pinExisting();
       SalvagingCopy salvaging = in.has("skip-errors") ? new SalvagingCopy(progress) : null;
       Tasks tasks = new Tasks(parallel, sentence -> progress.say("ashlar get: " + sentence));
       try (Get get = new Get(connection.files(), tasks, progress, salvaging)) {

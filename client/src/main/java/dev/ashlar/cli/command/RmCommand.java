@@ -40,11 +40,12 @@ public final class RmCommand extends FileCommand {
 
   public RmCommand() {
     super(
-        "rm [-r] [-f] [--snapshot | --no-snapshot] [--yes] REMOTE...",
+        "rm [-r] [-f] [--snapshot | --no-snapshot] [--versions] [--yes] REMOTE...",
         "remove files or directory trees",
         """
         Symbolic links are removed, never followed.
         If any tree has a directory that must stay, for example for its snapshots, nothing is removed.
+        A bucket with versioning stays unless it is empty, or --versions is given.
         With -r, it first takes a safety snapshot of the parent directory, and prints the command that undoes the removal.
         The snapshot expires after a week, or when its space is needed. If none can be taken, as in a full cluster,
         the removal needs --yes. On a terminal, it asks instead.
@@ -63,6 +64,9 @@ public final class RmCommand extends FileCommand {
         .addOption(
             CommandOptions.flag(
                 "no-snapshot", "take no safety snapshot, so that the space is freed at once"))
+        .addOption(
+            CommandOptions.flag(
+                "versions", "with -r, remove whole S3 buckets with all their versions"))
         .addOption("y", "yes", false, "go on even if no safety snapshot can be taken");
   }
 
@@ -80,7 +84,7 @@ public final class RmCommand extends FileCommand {
     try (Connection connection = Connection.open(in);
         Progress progress = Progress.start("rm", in.terminal())) {
       Tasks tasks = new Tasks(PARALLEL, sentence -> progress.say("ashlar rm: " + sentence));
-      Removal removal = new Removal(connection.files(), tasks, progress);
+      Removal removal = new Removal(connection.files(), tasks, progress, in.has("versions"));
       Map<String, MasterReply.Resolved> found = removal.requireAllRemovable(paths, in.has("r"));
       if (!in.has("no-snapshot")) {
         new RemovalSafeguard(in, connection.fs(), new VolumeGuard(connection.fs()), progress)
@@ -99,11 +103,13 @@ public final class RmCommand extends FileCommand {
     private final RemoteFiles files;
     private final Tasks tasks;
     private final Progress progress;
+    private final boolean removesVersions;
 
     /** For each open directory, the number of failures before it was entered. */
     private final Deque<Long> earlierFailures = new ArrayDeque<>();
 
-    Removal(RemoteFiles files, Tasks tasks, Progress progress) {
+    Removal(RemoteFiles files, Tasks tasks, Progress progress, boolean removesVersions) {
+      this.removesVersions = removesVersions;
       this.files = files;
       this.tasks = tasks;
       this.progress = progress;
@@ -140,6 +146,16 @@ public final class RmCommand extends FileCommand {
       }
       try {
         files.requireRemovable(trees);
+        for (Map.Entry<String, MasterReply.Resolved> operand : found.entrySet()) {
+          Attr top = operand.getValue().attr();
+          if (recursive
+              && !removesVersions
+              && top.isDirectory()
+              && top.size() > 0
+              && isVersionedBucket(top.inode())) {
+            throw versionsRefusal(operand.getKey());
+          }
+        }
       } catch (AshlarException e) {
         throw new AshlarException(e.code(), e.getMessage() + ". Nothing was removed", e);
       }
@@ -223,6 +239,11 @@ public final class RmCommand extends FileCommand {
     @Override
     protected boolean isVersionedBucket(long directory) throws AshlarException {
       return files.isVersionedBucket(directory);
+    }
+
+    @Override
+    protected boolean removesVersions() {
+      return removesVersions;
     }
 
     @Override

@@ -22,12 +22,14 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.replication.Trees;
 import dev.ashlar.replication.internal.ObjectLocks;
 import dev.ashlar.replication.internal.QuotaLimits;
@@ -44,6 +46,11 @@ import org.jspecify.annotations.Nullable;
 
 /** {@link RemoteFiles} of a real cluster. */
 public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements RemoteFiles {
+  /** Half of what a commit can have. Each attribute counts with some overhead. */
+  private static final int MAX_COMMITTED_XATTR_BYTES = 512 << 10;
+
+  private static final int XATTR_OVERHEAD = 512;
+
   public ClusterFiles(AshlarFileSystem fs) {
     this(fs, new VolumeGuard(fs));
   }
@@ -85,14 +92,19 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
 
   @Override
   public void copyXattrs(long source, Attr target) throws AshlarException {
-    long copy = target.inode();
-    int mode = target.mode();
+    copyXattrs(source, target, copiedNames(source));
+  }
+
+  private List<String> copiedNames(long source) throws AshlarException {
     List<String> names = new ArrayList<>(new BucketView(fs).xattrs(source));
     names.removeIf(
         name -> name.startsWith("ashlar.") || name.equals(Attrs.CAPABILITY)); // it has a new owner
-    if (!target.isDirectory()) {
-      names.remove(Acl.ACCESS); // a file gets its ACL together with its name
-    }
+    return names;
+  }
+
+  private void copyXattrs(long source, Attr target, List<String> names) throws AshlarException {
+    long copy = target.inode();
+    int mode = target.mode();
     boolean isReadOnly = !names.isEmpty() && (mode & 0200) == 0;
     if (isReadOnly) {
       fs.setattr(copy, AttrChange.NONE.mode(mode | 0200));
@@ -136,7 +148,41 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
     return withGroup(writer.commit(withAttributes(options, wanted)), wanted);
   }
 
+  /** A default retention locks the copy when it gets its name, so its attributes come with that. */
   @Override
+  public Attr copyFile(
+      long source, long parent, String name, StageOptions options, @Nullable FileAttributes access)
+      throws AshlarException {
+    List<String> names = copiedNames(source);
+    names.remove(Acl.ACCESS); // it is part of the access
+    List<String> later = new ArrayList<>();
+    CommitOptions details = CommitOptions.DEFAULT;
+    int room = fs.featureLevel() >= FeatureLevel.FILE_COMMITS ? MAX_COMMITTED_XATTR_BYTES : 0;
+    Caller user = user();
+    for (String xattr : names) {
+      byte[] value =
+          room > 0 && (user == null || xattr.startsWith("user."))
+              ? Calls.orNull(
+                  () -> fs.getxattr(source, xattr), ErrorCode.NO_ATTRIBUTE, ErrorCode.PERMISSION)
+              : null;
+      if (value == null) {
+        later.add(xattr);
+      } else {
+        details = details.withXattr(xattr, value);
+        room -= value.length + XATTR_OVERHEAD;
+      }
+    }
+    Attr copy =
+        access == null
+            ? fs.cloneFile(source, parent, name, options, details)
+            : withGroup(
+                fs.cloneFile(source, parent, name, options, withAttributes(details, access)),
+                access);
+    copyXattrs(source, copy, later);
+    return copy;
+  }
+
+  /** Clones a file, which appears with these attributes. */
   public Attr cloneFile(
       long source, long parent, String name, StageOptions options, FileAttributes wanted)
       throws AshlarException {
@@ -144,29 +190,56 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
     return withGroup(fs.cloneFile(source, parent, name, options, details), wanted);
   }
 
+  /** Null unless the credentials have a uid other than 0. */
+  private @Nullable Caller user() {
+    Credentials credentials = fs.credentials();
+    Caller caller = credentials == null ? null : Caller.of(credentials.identity());
+    return caller == null || caller.uid() == 0 ? null : caller;
+  }
+
+  /** Another group than the wanted one must not get its permissions, even for a moment. */
+  private int initialMode(FileAttributes wanted) {
+    Caller user = user();
+    return user == null || wanted.gid() == FileAttributes.ANY || user.isMember(wanted.gid())
+        ? wanted.mode()
+        : Modes.withoutGroup(wanted.mode());
+  }
+
   private CommitOptions withAttributes(CommitOptions base, FileAttributes wanted)
       throws AshlarException {
     CommitOptions options = base;
     if (fs.featureLevel() >= FeatureLevel.FILE_COMMITS) {
       Map<String, byte[]> xattrs = new TreeMap<>(wanted.xattrs());
-      xattrs.putIfAbsent(
-          Acl.ACCESS, Acl.of(wanted.mode()).toBytes()); // in place of an inherited one
+      Acl acl = Acl.parse(xattrs.get(Acl.ACCESS));
+      int mode = initialMode(wanted);
+      // It also replaces an inherited one.
+      xattrs.put(Acl.ACCESS, (acl == null ? Acl.of(mode) : acl.withMode(mode)).toBytes());
       for (Map.Entry<String, byte[]> xattr : xattrs.entrySet()) {
         options = options.withXattr(xattr.getKey(), xattr.getValue());
       }
     }
-    return wanted.uid() == FileAttributes.ANY
+    return wanted.gid() == FileAttributes.ANY
         ? options
         : options.withOwner(new Owner(wanted.uid(), wanted.gid()));
   }
 
   /** The directory may have imposed its group, and a user may choose only the group. */
   private Attr withGroup(Attr file, FileAttributes wanted) throws AshlarException {
+    if (file.gid() == wanted.gid() && initialMode(wanted) != wanted.mode()) {
+      return Calls.orElse(
+          () -> fs.setattr(file.inode(), AttrChange.NONE.mode(wanted.mode())),
+          file,
+          ErrorCode.PERMISSION);
+    }
+    int closed = Modes.withoutGroup(file.mode());
     return file.gid() == wanted.gid() || wanted.gid() == FileAttributes.ANY
         ? file
         : Calls.recover(
             () -> fs.setattr(file.inode(), AttrChange.NONE.gid(wanted.gid())),
-            () -> fs.setattr(file.inode(), AttrChange.NONE.mode(Modes.withoutGroup(file.mode()))),
+            () ->
+                closed == file.mode()
+                    ? file
+                    : fs.setattr(file.inode(), AttrChange.NONE.mode(closed)),
             ErrorCode.PERMISSION);
   }
 

@@ -64,9 +64,13 @@ public interface RemoteFiles extends RemoteNames {
     return writer.commit();
   }
 
-  /** Clones a file, which appears with these attributes. */
-  default Attr cloneFile(
-      long source, long parent, String name, StageOptions options, FileAttributes attributes)
+  /**
+   * Clones a file with the extended attributes that {@link #copyXattrs} copies.
+   *
+   * @param access null for that of a new file
+   */
+  default Attr copyFile(
+      long source, long parent, String name, StageOptions options, @Nullable FileAttributes access)
       throws AshlarException {
     return cloneFile(source, parent, name, options);
   }

@@ -212,12 +212,8 @@ public final class Copy {
             .withMode(access == null ? mode : access.mode())
             .withReplace(replace)
             .withModified(recursive ? source.modifiedNs() : StageOptions.NOW);
-    Attr copy =
-        access == null
-            ? files.cloneFile(source.inode(), place.parent(), place.name(), options)
-            : files.cloneFile(source.inode(), place.parent(), place.name(), options, access);
+    Attr copy = files.copyFile(source.inode(), place.parent(), place.name(), options, access);
     tree.ensureModified(copy, options);
-    files.copyXattrs(source.inode(), copy);
   }
 
   /** The access to the file that the copy replaces, or else the source's ACL; null without both. */

@@ -169,6 +169,9 @@ public final class SyncCommand extends DescribedCommand {
     try (Connection connection = Connection.open(in);
         Progress progress = Progress.start("sync", in.terminal())) {
       progress.limit(rate);
+      if (down) {
+        connection.fs().snapshots().pinExisting();
+      }
       ClusterFiles files = new ClusterFiles(connection.fs());
       Tasks tasks =
           new Tasks(

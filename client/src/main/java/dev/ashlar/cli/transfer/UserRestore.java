@@ -72,9 +72,17 @@ public record UserRestore(
       if (source.type() == NodeType.SYMLINK) {
         symlink(source, parent, place, files.readlink(inode), attributes);
       } else {
-        StageOptions options = StageOptions.DEFAULT.withMode(0600).withReplace(true);
-        Attr clone = files.cloneFile(inode, place.parent(), name, options);
-        update(parent.child(name, clone), attributes, source.attr().modifiedNs());
+        // A default retention locks the clone when it gets its name.
+        long modifiedNs = source.attr().modifiedNs();
+        StageOptions options =
+            StageOptions.DEFAULT
+                .withMode(attributes.mode())
+                .withModified(modifiedNs)
+                .withReplace(true);
+        Attr clone = files.cloneFile(inode, place.parent(), name, options, attributes);
+        if (!attributes.matches(clone) || clone.modifiedNs() != modifiedNs) {
+          update(parent.child(name, clone), attributes, modifiedNs);
+        }
       }
     }
   }
@@ -89,6 +97,7 @@ public record UserRestore(
       throw new FailedException(snapshot.path() + " was removed: restore or create it first");
     }
     try (Progress progress = Progress.start("restore", in.terminal());
+        Snapshots.Hold _ = fs.snapshots().pin(snapshot);
         Snapshots.Hold _ =
             top.inode() == snapshot.directory()
                 ? fs.snapshots().holdWhileOpen(snapshot.directory(), snapshot.name())

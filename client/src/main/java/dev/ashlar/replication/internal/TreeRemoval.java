@@ -2,7 +2,9 @@ package dev.ashlar.replication.internal;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.text.SafeText;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply.Entry;
 import java.io.Closeable;
@@ -37,6 +39,19 @@ public abstract class TreeRemoval implements Subtrees.Visitor, Closeable {
 
   protected abstract boolean isVersionedBucket(long directory) throws AshlarException;
 
+  /** Whether a versioned bucket may be removed with its versions. */
+  protected abstract boolean removesVersions();
+
+  /** Refuses to remove a versioned bucket that has entries, as S3 does. */
+  public static AshlarException versionsRefusal(String path) {
+    return new AshlarException(
+        ErrorCode.PERMISSION,
+        SafeText.of(path)
+            + " is a bucket with versioning, and removing it would destroy all its versions. Remove the entries in it to keep those, or else use 'ashlar rm -r --versions'",
+        ErrorReason.VERSIONED,
+        "");
+  }
+
   protected abstract Attr lookup(long parent, String name) throws AshlarException;
 
   /** Whether a path still leads to an inode, if one request can tell. */
@@ -54,7 +69,7 @@ public abstract class TreeRemoval implements Subtrees.Visitor, Closeable {
       throws IOException {
     open.clear();
     open.add(new Link(parent, top));
-    lockIfVersioned(top);
+    lockIfVersioned(path, top);
     Subtrees.walk(lister, parent, path, top, this);
   }
 
@@ -67,7 +82,7 @@ public abstract class TreeRemoval implements Subtrees.Visitor, Closeable {
       unlink(parent, path, entry);
       return false;
     }
-    lockIfVersioned(entry);
+    lockIfVersioned(path, entry);
     Link next = new Link(parent, entry);
     Optional<Boolean> inPlace = leadsTo(path, entry.attr().inode());
     if (inPlace.orElse(false)) {
@@ -98,9 +113,14 @@ public abstract class TreeRemoval implements Subtrees.Visitor, Closeable {
   }
 
   /** Without the lock, each removed file would become another old version. */
-  private void lockIfVersioned(Entry directory) throws AshlarException {
-    if (lock == null && isVersionedBucket(directory.attr().inode())) {
+  private void lockIfVersioned(String path, Entry directory) throws AshlarException {
+    if (lock != null || !isVersionedBucket(directory.attr().inode())) {
+      return;
+    }
+    if (removesVersions()) {
       lock = lockTree(open.getFirst().entry.attr().inode());
+    } else if (directory.attr().size() > 0) {
+      throw versionsRefusal(path);
     }
   }
 

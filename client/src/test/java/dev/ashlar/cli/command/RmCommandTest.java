@@ -30,7 +30,7 @@ class RmCommandTest {
   private void remove(String path) throws IOException {
     try (Progress progress = Progress.start("rm", TestTerminal.create().terminal())) {
       Tasks tasks = new Tasks(1, errors::add);
-      new RmCommand.Removal(remote, tasks, progress)
+      new RmCommand.Removal(remote, tasks, progress, false)
           .operand(path, remote.resolve(path, false), true, false);
       tasks.join();
     }

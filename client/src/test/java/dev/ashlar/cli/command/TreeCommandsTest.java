@@ -115,7 +115,7 @@ class TreeCommandsTest {
     }
     copy("/t", "/copy", true);
     assertEquals("10008\t/copy\n", run(new DuCommand(), 0, "-s", "/copy"));
-    new RmCommand.Removal(remote, tasks, progress)
+    new RmCommand.Removal(remote, tasks, progress, false)
         .operand("/copy", remote.resolve("/copy", false), true, false);
     assertEquals(List.of(), errors);
     assertEquals("inside\nt\n", run(new LsCommand(), 0, "/"));

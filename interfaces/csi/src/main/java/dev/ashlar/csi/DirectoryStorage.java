@@ -34,7 +34,7 @@ record DirectoryStorage(AshlarFileSystem fs) implements Storage {
   }
 
   private Trees trees() {
-    return new Trees(fs, RealWorld.INSTANCE);
+    return new Trees(fs, RealWorld.INSTANCE, true);
   }
 
   @Override

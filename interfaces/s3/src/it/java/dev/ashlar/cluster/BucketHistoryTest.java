@@ -7,23 +7,44 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.CommitOptions;
+import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.names.ClusterDirectories;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.Trees;
+import dev.ashlar.replication.internal.ObjectLocks;
 import dev.ashlar.replication.internal.TreeLock;
+import dev.ashlar.s3.S3Gateway;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.DeleteMarkerEntry;
 
 /** What file commands and restores do to the versions and settings of buckets. */
 @Tag("extended")
@@ -53,7 +74,7 @@ class BucketHistoryTest extends BucketSites {
     first.put(bucket, "k", 2);
     first.publish(bucket);
     first.site.run("snapshot create /buckets@" + bucket);
-    first.site.run("rm -r " + path);
+    first.site.run("rm -r --versions " + path);
 
     CommandRun restore = first.site.run("snapshot restore /buckets@" + bucket + " " + bucket);
     assertTrue((restore.text() + restore.err()).contains("Public access"));
@@ -237,7 +258,13 @@ class BucketHistoryTest extends BucketSites {
         first.s3.listObjectVersions(b -> b.bucket(bucket)).versions().stream()
             .map(version -> version.key() + ":" + version.size())
             .toList());
-    first.site.run("rm -r " + path);
+    first.site.refused("rm -r " + path);
+    first.site.fs.mkdirs("/" + bucket, 0755);
+    first.site.run("mv " + path + " /" + bucket);
+    first.site.refused("rm -r --no-snapshot /" + bucket);
+    first.site.run("mv /" + bucket + "/" + bucket + " " + path);
+    assertEquals(List.of(1L, 1L, 2L, 2L), sizes(first));
+    first.site.run("rm -r --versions " + path);
     assertTrue(S3Site.fails(() -> first.s3.headBucket(b -> b.bucket(bucket)), 404));
   }
 
@@ -260,7 +287,7 @@ class BucketHistoryTest extends BucketSites {
         "z",
         first.put(bucket, "z", 0),
         true); // empty: only a master re-encodes locked data
-    first.site.refused("rm -r " + path);
+    first.site.refused("rm -r --versions " + path);
     first.site.refused("rm " + path + "/a " + path + "/z");
     assertEquals(List.of(0L, 1L), sizes(first));
 
@@ -268,5 +295,153 @@ class BucketHistoryTest extends BucketSites {
     first.site.refused("policy set -r " + path + " mirror-2");
     assertEquals("mirror-2", first.site.fs.resolve(path + "/a").attr().policy());
     assertEquals("mirror-3", first.site.fs.resolve(path + "/z").attr().policy());
+  }
+
+  @Test
+  void interruptedRestoreLeavesAMarkerOnEachKeyThatItRemoves() throws IOException {
+    first.createVersioned(bucket);
+    first.put(bucket, "k", 1);
+    first.site.run("mkdir " + path + "/empty");
+    var snapshot = first.site.fs.snapshots().create(inode(first, path), "s");
+    first.site.run("rm -r --no-snapshot " + path + "/empty");
+    List.of("k", "new", "d/new").forEach(key -> first.put(bucket, key, 2));
+    try (var client = first.intercepted(bucket)) {
+      client.intercept((request, forward) ->
+          request instanceof Command.Mkdir m && m.name().equals("empty")
+              ? InterceptedClient.failure(ErrorCode.INVALID, "killed")
+              : forward.get());
+      assertThrows(
+          AshlarException.class,
+          () -> Restorer.restore(client.files(), RealWorld.INSTANCE, snapshot, List.of(), _ -> {}));
+    }
+    first.site.run("snapshot restore " + path + "@s");
+    assertEquals(Map.of("k", 1L), first.objects(bucket));
+    assertEquals(
+        List.of("d/new", "new"),
+        first.s3.listObjectVersions(b -> b.bucket(bucket)).deleteMarkers().stream()
+            .map(DeleteMarkerEntry::key)
+            .toList());
+  }
+
+  @Test
+  void onlyOneOfCompletionAndAbortSucceeds() throws IOException {
+    first.s3.createBucket(b -> b.bucket(bucket));
+    try (var client = first.intercepted(bucket);
+        S3Gateway gateway = S3Site.gateway(client.files());
+        S3Client paused = first.connect(gateway)) {
+      Upload aborted = upload("aborted");
+      client.once(
+          CommitFiles.class,
+          (_, forward) -> {
+            aborted.abort(first.s3);
+            return forward.get();
+          });
+      assertTrue(S3Site.fails(() -> aborted.complete(paused), 404));
+
+      Upload completed = upload("completed");
+      client.once(
+          Command.RemoveXattr.class,
+          (_, forward) -> {
+            completed.complete(first.s3);
+            return forward.get();
+          });
+      assertTrue(S3Site.fails(() -> completed.abort(paused), 404));
+
+      Upload ending = upload("ending");
+      AtomicBoolean refused = new AtomicBoolean();
+      client.once(
+          ObjectCommand.Remove.class,
+          (_, forward) -> {
+            refused.set(S3Site.fails(() -> ending.abort(first.s3), 404));
+            return forward.get();
+          });
+      ending.complete(paused);
+      assertTrue(refused.get());
+    }
+    assertEquals(Map.of("completed", 1L, "ending", 1L), first.objects(bucket));
+    assertEquals(List.of(), files(first, "/buckets/" + ClusterDirectories.UPLOADS));
+  }
+
+  private record Upload(String bucket, String key, String id, CompletedPart part) {
+    void complete(S3Client s3) {
+      s3.completeMultipartUpload(
+          b -> b.bucket(bucket).key(key).uploadId(id).multipartUpload(m -> m.parts(part)));
+    }
+
+    void abort(S3Client s3) {
+      s3.abortMultipartUpload(b -> b.bucket(bucket).key(key).uploadId(id));
+    }
+  }
+
+  private Upload upload(String key) {
+    String id = first.s3.createMultipartUpload(b -> b.bucket(bucket).key(key)).uploadId();
+    String etag =
+        first
+            .s3
+            .uploadPart(
+                b -> b.bucket(bucket).key(key).uploadId(id).partNumber(1),
+                RequestBody.fromString("a"))
+            .eTag();
+    return new Upload(bucket, key, id, CompletedPart.builder().partNumber(1).eTag(etag).build());
+  }
+
+  @Test
+  void copiesHaveTheirAttributesBeforeTheDefaultRetentionLocksThem(@TempDir Path local)
+      throws IOException {
+    createWithLock();
+    AshlarFileSystem fs = first.site.fs;
+    fs.objects("/")
+        .versions()
+        .setBucketLock(inode(first, path), new DefaultRetention(ObjectLock.Mode.COMPLIANCE, 1, 0));
+    Files.writeString(local.resolve("synced"), "text");
+    first.site.run("sync " + local + " :/" + bucket);
+    first.site.run("sync " + local + " :" + path);
+    long source = inode(first, "/" + bucket + "/synced");
+    fs.setxattr(source, "user.colour", new byte[] {7}, false, false);
+    fs.setattr(source, AttrChange.NONE.mode(0440).modifiedNs(5));
+
+    first.site.run("cp -r /" + bucket + " " + path + "/d");
+    assertLockedCopy(path + "/d/synced");
+
+    for (String directory : List.of("/buckets", path)) {
+      fs.setattr(inode(first, directory), AttrChange.NONE.mode(0755));
+    }
+    long own = fs.mkdirs(path + "/user", 0700).inode();
+    fs.setattr(own, AttrChange.NONE.uid(7).gid(7));
+    fs.cloneFile(
+        source,
+        own,
+        "k",
+        StageOptions.DEFAULT.withModified(5),
+        CommitOptions.DEFAULT
+            .withOwner(new Owner(7, 8))
+            .withXattr(Acl.ACCESS, Acl.of(0440).toBytes())
+            .withXattr("user.colour", new byte[] {7}));
+    fs.snapshots().create(own, "s");
+    first.put(bucket, "user/k", 1);
+    Path user =
+        first.site.cluster.issueDirectory(
+            PeerIdentity.of("user", IdentityRole.CLIENT).withUser(7, 7).withGroups(List.of(8)));
+    first.site.run("snapshot restore " + path + "/user@s --credentials " + user);
+    assertLockedCopy(path + "/user/k");
+    Files.writeString(local.resolve("synced"), "newer");
+    first.site.run("put " + local.resolve("synced") + " " + path + "/user/k --credentials " + user);
+    assertEquals(8, fs.resolve(path + "/user/k").attr().gid());
+  }
+
+  private void assertLockedCopy(String file) throws IOException {
+    AshlarFileSystem fs = first.site.fs;
+    Attr copy = fs.resolve(file).attr();
+    assertEquals(List.of(0440, 5L), List.of(copy.mode() & 07777, copy.modifiedNs()));
+    assertEquals(7, fs.getxattr(copy.inode(), "user.colour")[0]);
+    assertTrue(new ObjectLocks(fs).isLocked(copy.inode()));
+  }
+
+  @Test
+  void syncComparesItsDeletionsWithTheCurrentObjects(@TempDir Path local) {
+    first.createVersioned(bucket);
+    List.of(1, 2, 3).forEach(size -> first.put(bucket, "k", size));
+    String said = first.site.run("sync --delete " + local + " :" + path).err();
+    assertTrue(said.contains("deletes 1 of 1 entry"), said);
   }
 }

@@ -3,6 +3,7 @@ package dev.ashlar.cluster;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
 import dev.ashlar.http.HttpServer;
 import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -21,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.S3Exception;
@@ -38,6 +40,7 @@ final class S3Site implements AutoCloseable {
   final Site site;
   final S3Client s3;
   private final S3Gateway gateway;
+  private final Function<S3Gateway, S3Client> connector;
 
   S3Site(Path dir) throws IOException {
     this(dir, _ -> {});
@@ -45,27 +48,39 @@ final class S3Site implements AutoCloseable {
 
   S3Site(Path dir, Consumer<InProcessCluster> setUp) throws IOException {
     site = new Site(Files.createDirectory(dir), setUp);
-    gateway =
-        new S3Gateway(
-            site.fs,
-            new S3Gateway.Settings(
-                new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                "/buckets",
-                "",
-                null,
-                Duration.ofHours(1),
-                HttpServer.Limits.DEFAULT,
-                true,
-                StorageClasses.NONE),
-            InstantSource.system(),
-            (_, _, _, _) -> {});
+    gateway = gateway(site.fs);
     try (AshlarFileSystem admin =
         site.cluster.connect(site.cluster.credentials("keys", IdentityRole.ADMIN))) {
-      s3 =
-          S3GatewayTest.connect(
-              "127.0.0.1:" + gateway.port(),
-              admin.accessKeys().create("all", List.of(), false, KeyLimits.NONE));
+      var key = admin.accessKeys().create("all", List.of(), false, KeyLimits.NONE);
+      connector = to -> S3GatewayTest.connect("127.0.0.1:" + to.port(), key);
     }
+    s3 = connector.apply(gateway);
+  }
+
+  static S3Gateway gateway(AshlarFileSystem fs) throws IOException {
+    return new S3Gateway(
+        fs,
+        new S3Gateway.Settings(
+            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+            "/buckets",
+            "",
+            null,
+            Duration.ofHours(1),
+            HttpServer.Limits.DEFAULT,
+            true,
+            StorageClasses.NONE),
+        InstantSource.system(),
+        (_, _, _, _) -> {});
+  }
+
+  S3Client connect(S3Gateway to) {
+    return connector.apply(to);
+  }
+
+  InterceptedClient intercepted(String name) throws IOException {
+    return new InterceptedClient(
+        ClientConfig.of(site.cluster.address()),
+        site.cluster.credentials(name, IdentityRole.ADMIN));
   }
 
   static byte[] content(int size) {

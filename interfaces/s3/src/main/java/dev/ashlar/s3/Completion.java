@@ -57,12 +57,12 @@ record Completion(Storage storage) {
         throw e;
       }
       digest = object.digest();
+      discardIfLeft(request);
       ObjectVersion version = StoredObject.version(object.node());
       if (!version.isNull()) {
         call.response().headers().set(Versioning.ID_HEADER, version.name());
       }
     }
-    discard(request);
     call.response()
         .send(
             digest.addTo(
@@ -122,6 +122,7 @@ record Completion(Storage storage) {
         new Digest(etag(listed.values()), checksum(request, upload, parts), upload.id());
     new Target(storage, call, upload)
         .compose(ranges, digest, Part.addTo(Metadata.of(upload.node()).toOptions(), parts));
+    discard(upload);
     return digest;
   }
 
@@ -183,11 +184,19 @@ record Completion(Storage storage) {
     return whole;
   }
 
-  /** Discards the upload. A failure is harmless, because the object is complete. */
-  private void discard(Request request) {
-    Uploads uploads = new Uploads(storage);
+  /** Below feature level 8, an earlier attempt may have stored the object and left the upload. */
+  private void discardIfLeft(Request request) {
     try {
-      uploads.discard(uploads.require(request));
+      discard(new Uploads(storage).require(request));
+    } catch (IOException e) {
+      LOG.debug("A completed upload is gone, or will expire: {}", e.getMessage());
+    }
+  }
+
+  /** A failure is harmless, because the object is complete. */
+  private void discard(Uploads.Upload upload) {
+    try {
+      new Uploads(storage).discard(upload);
     } catch (IOException e) {
       LOG.debug("The parts of a completed upload are gone, or will expire: {}", e.getMessage());
     }

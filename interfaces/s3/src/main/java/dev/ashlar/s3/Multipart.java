@@ -114,7 +114,7 @@ record Multipart(Storage storage) {
 
   void abort(Call call) throws IOException {
     Uploads uploads = new Uploads(storage);
-    uploads.discard(uploads.require(call.request()));
+    uploads.abort(uploads.require(call.request()));
     call.response().send(204);
   }
 

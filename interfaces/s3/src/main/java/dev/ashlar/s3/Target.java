@@ -13,6 +13,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.KeyLimits;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
@@ -49,6 +50,7 @@ final class Target {
   private final boolean isPublic;
   private final ObjectLock lock;
   private final long modifiedNs;
+  private final Uploads.@Nullable Upload upload;
 
   private boolean dependsOnPresent;
 
@@ -65,6 +67,7 @@ final class Target {
   Target(Storage storage, Call call, Uploads.@Nullable Upload upload) throws IOException {
     access = call.access();
     this.storage = storage;
+    this.upload = upload;
     request = call.request();
     response = call.response();
     preconditions = new Preconditions(request);
@@ -220,6 +223,12 @@ final class Target {
     if (!access.limits().owner().isEmpty()) {
       all = all.withXattr(KeyLimits.OWNER_XATTR, access.limits().owner().getBytes(US_ASCII));
     }
+    if (upload != null && storage.fs().featureLevel() >= FeatureLevel.GUARDED_CHANGES) {
+      all =
+          all.withXattr(
+              ObjectCommand.COMPLETED_UPLOAD,
+              ByteBuffer.allocate(Long.BYTES).putLong(upload.directory()).array());
+    }
     try {
       Attr file =
           commit.run(
@@ -239,6 +248,9 @@ final class Target {
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.EXISTS && e.code() != ErrorCode.NOT_FOUND) {
         throw e;
+      }
+      if (upload != null) {
+        var _ = new Uploads(storage).require(request);
       }
       var _ = check();
       throw Preconditions.conflict(e);

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MonitorRequest;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.rules.StorageClasses;
@@ -36,8 +37,9 @@ import org.slf4j.LoggerFactory;
  * The multipart uploads in progress, which are objects of a hidden bucket.
  *
  * <p>An upload is the directory object {@code INODE/ID/}, named after the inode of its bucket, and
- * a part is a file in it such as {@code p00001}. Deleting the directory object ends the upload in
- * one step. Its parts are deleted afterwards, by any gateway if this one fails.
+ * a part is a file in it such as {@code p00001}. The upload ends in the one step that takes the
+ * directory's digest, which a completion does in its commit. Its parts are deleted afterwards, by
+ * any gateway if this one fails.
  */
 record Uploads(Storage storage) {
   static final String BUCKET = ClusterDirectories.UPLOADS;
@@ -221,6 +223,17 @@ record Uploads(Storage storage) {
             visitor.run(new Summary(fields.getOrDefault("key", ""), id, fields));
           }
         });
+  }
+
+  /** Like {@link #discard(Upload)}, but fails if a completion or another abort has come first. */
+  void abort(Upload upload) throws IOException {
+    if (!Calls.attempt(
+        () -> storage.fs().removexattr(upload.directory(), ObjectCommand.DIGEST),
+        ErrorCode.NO_ATTRIBUTE,
+        ErrorCode.NOT_FOUND)) {
+      throw missing();
+    }
+    discard(upload);
   }
 
   /** Ends an upload, and frees its parts. */

@@ -164,7 +164,7 @@ public final class SiteDrill {
               .run(() -> site.fs.snapshots().delete(left.directory(), left.name()));
         }
       }
-      sameHome.run(() -> new Trees(site.fs, site.world).delete(Attr.ROOT, directory));
+      sameHome.run(() -> new Trees(site.fs, site.world, true).delete(Attr.ROOT, directory));
     }
     notices.accept("The clones of the drill are removed");
   }

@@ -65,6 +65,10 @@ public final class TreeQueries {
     return switch (request) {
       case TreeRequest.ListSnapshots m -> snapshots(m);
       case TreeRequest.ListSafetySnapshots m -> safetySnapshots(m.directory(), m.after());
+      case TreeRequest.GetSlot m -> {
+        SnapshotRow owner = SnapshotRow.bySlot(t, m.slot());
+        yield new TreeReply.Slot(owner == null ? 0 : owner.id(), t.cluster().nextEpoch());
+      }
       case TreeRequest.ListProtections m -> protections(m);
       case TreeRequest.ListCopies _ -> // limited credentials must not learn the paths of others
           permissions == null ? ReplicaStates.copies(t) : new TreeReply.Copies(List.of());

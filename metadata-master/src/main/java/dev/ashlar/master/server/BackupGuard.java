@@ -180,6 +180,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           ObjectCommand.SetLegalHold _,
           ObjectCommand.MoveVersion _,
           ObjectCommand.SettleRestored _,
+          ObjectCommand.HideVersion _,
           ObjectCommand.SetLifecycle _,
           ObjectCommand.CreateAccessKey _,
           ObjectCommand.CreateLimitedKey _,

@@ -173,6 +173,7 @@ public final class Footprints {
       case ObjectCommand.SetBucketLock m -> tree(m.bucket(), true);
       case ObjectCommand.SetLimitedBucketLock m -> of(m.lock());
       case ObjectCommand.SetRetention m -> NONE.recalling(targets -> targets.inode(m.inode()));
+      case ObjectCommand.HideVersion m -> of(m.move());
       case ObjectCommand.MoveVersion m ->
           NONE.recalling(targets -> targets.version(m.inode()))
               .awaiting(new JournalWait.File(m.inode()));

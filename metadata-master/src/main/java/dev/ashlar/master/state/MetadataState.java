@@ -166,7 +166,7 @@ public final class MetadataState {
         switch (command) {
           case Command.OpenSession _ -> new MasterReply.Done();
           case Command.CloseSession _ -> new MasterReply.Done();
-          case Command.Mkdir m -> namespace.mkdir(m);
+          case Command.Mkdir m -> namespace.mkdirForClient(m);
           case Command.Create m -> writers.create(client, m);
           case Command.Mknod m -> writers.mknod(m);
           case Command.Stage m -> writers.stage(client, m);

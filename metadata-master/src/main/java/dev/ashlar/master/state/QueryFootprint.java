@@ -121,6 +121,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           TreeRequest.ListReplicas _,
           TreeRequest.ListSiteJobs _,
           TreeRequest.ListSafetySnapshots _,
+          TreeRequest.GetSlot _,
           ObjectRequest.GetEncryption _,
           FeatureRequest _,
           JournalRequest _ ->

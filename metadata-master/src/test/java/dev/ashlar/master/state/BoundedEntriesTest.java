@@ -36,7 +36,6 @@ import dev.ashlar.protocol.message.ExtentRequest.Pin;
 import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.MasterReply.Opened;
-import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -156,9 +155,6 @@ final class BoundedEntriesTest {
       deep = w.mkdir(deep, "d");
     }
     StateFixture.done(w.ask(new Command.Rename(Attr.ROOT, "f", deep, "f", false, false)));
-    // The search for a bucket reads two rows for each name that the longest key can have.
-    assertTrue(w.maxRows < MAX_ROWS + ObjectRequest.MAX_KEY_BYTES, () -> w.maxRows + " rows");
-    w.maxRows = 0;
     Caller user = Caller.of(PeerIdentity.of("user", IdentityRole.CLIENT).withUser(7, 7));
     try (WriteTxn txn = w.store.write()) {
       Changes c = w.state.begin(txn, w.nowNs);

@@ -192,6 +192,11 @@ class VersionedFilesTest {
     done(w.ask(new PosixCommand.CloseClientLease(lease)));
     assertTrue(isLocked(file));
     refusedFor(ErrorReason.OBJECT_LOCKED, w.ask(new Command.Unlink(bucket, "k")));
+    String refusal =
+        assertInstanceOf(Failure.class, rename(bucket, "k", bucket, "final"))
+            .exception()
+            .getMessage();
+    assertTrue(refusal.contains("'ashlar sync'"), refusal);
     assertTrue(isLocked(put("k")));
     assertTrue(isLocked(file));
   }
@@ -271,5 +276,25 @@ class VersionedFilesTest {
             new AccessKey("ID", "name", List.of(), false, 0), "secret");
     done(w.ask(new ObjectCommand.CreateLimitedKey(key, new KeyLimits("", false, 0, "", true))));
     assertEquals(List.of(KeyLimits.NONE), w.tables(AccessKeyTable::limits).limits());
+  }
+
+  @Test
+  void noFileGetsTooDeepForVersions() {
+    start(FeatureLevel.LATEST);
+    long deep = bucket;
+    for (int level = 0; level < 511; level++) {
+      deep = w.mkdir(deep, "d");
+    }
+    long file = file(deep, "k");
+    done(w.ask(new Command.Unlink(deep, "k")));
+    assertTrue(w.exists(file));
+    long deepest = w.mkdir(deep, "d");
+    refusedFor(
+        ErrorReason.VERSIONED, w.ask(new Command.Create(deepest, "k", 0644, 0, 0, false, "")));
+    refusedFor(ErrorReason.VERSIONED, w.ask(new Command.Mkdir(deepest, "d", 0755, 0, 0)));
+    long outside = w.mkdir(Attr.ROOT, "outside");
+    refusedFor(ErrorReason.VERSIONED, rename(Attr.ROOT, "outside", deepest, "d"));
+    w.mkdir(outside, "d");
+    refusedFor(ErrorReason.NEEDS_COPY, rename(Attr.ROOT, "outside", deep, "e"));
   }
 }

@@ -7,11 +7,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.internal.DirectoryRecall;
 import dev.ashlar.volume.VolumeName;
@@ -23,6 +25,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 
 /** Replaces the object of a command between two of its steps. */
 @Tag("extended")
@@ -75,6 +78,48 @@ class PausedCommandsTest extends SyncFixture {
             () -> Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), pause::accept));
     assertEquals(ErrorReason.TARGET_CHANGED, stop.reason());
     assertEquals(3, run("ls REMOTE").lines().count());
+  }
+
+  /** A slot is reused only after 32,766 snapshots, so the test invents the earlier owner. */
+  @Test
+  void restoreWritesNothingFromAReusedSlot() throws IOException {
+    run("mkdir -p REMOTE/other");
+    var now = fs.snapshots().create(fs.resolve(remote).attr().inode(), "s");
+    run("rm -r --no-snapshot REMOTE/other");
+    var removed =
+        new TreeReply.Snapshot(now.id() - 1, now.directory(), now.path(), "s", now.root(), 1, 0, 0);
+    AshlarException stop =
+        assertThrows(
+            AshlarException.class,
+            () -> Restorer.restore(fs, RealWorld.INSTANCE, removed, List.of(), _ -> {}));
+    assertEquals(ErrorReason.TARGET_CHANGED, stop.reason());
+    assertEquals("", run("ls REMOTE"));
+  }
+
+  @Test
+  void copyReadsNoSnapshotThatIsNewerThanItself() throws IOException {
+    sh("echo text > source/k");
+    run("sync DIR/source :REMOTE");
+    long directory = fs.resolve(remote).attr().inode();
+    long earlier = fs.lookup(fs.snapshots().create(directory, "earlier").root(), "k").inode();
+    try (var client = new InterceptedClient(ClientConfig.of(cluster.address()))) {
+      AshlarFileSystem copier = client.files();
+      copier.snapshots().pinExisting();
+      long later = fs.lookup(fs.snapshots().create(directory, "later").root(), "k").inode();
+      copier.reader(earlier).close();
+      run("snapshot rm REMOTE@earlier");
+      for (long inode : List.of(earlier, later)) {
+        List<Executable> reads =
+            List.of(
+                () -> copier.reader(inode).close(),
+                () -> copier.listxattrs(inode),
+                () -> copier.cloneFile(inode, directory, "copy", StageOptions.DEFAULT));
+        for (Executable read : reads) {
+          assertEquals(
+              ErrorReason.TARGET_CHANGED, assertThrows(AshlarException.class, read).reason());
+        }
+      }
+    }
   }
 
   @Test

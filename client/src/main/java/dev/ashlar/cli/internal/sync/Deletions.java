@@ -76,7 +76,7 @@ final class Deletions {
       return;
     }
     TreeWalk.Lister<TargetDirectory> lister =
-        TreeWalk.Lister.buffered((directory, _) -> run.to.list(directory));
+        TreeWalk.Lister.buffered((directory, _) -> run.listTarget(directory));
     TreeWalk.walk(
         run.tasks,
         item,

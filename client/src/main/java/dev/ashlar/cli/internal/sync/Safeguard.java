@@ -13,8 +13,12 @@ import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,6 +41,7 @@ public final class Safeguard implements AutoCloseable {
   private final Invocation in;
   private final Progress progress;
   private final Scope scope;
+  private final Set<Long> possibleBuckets = ConcurrentHashMap.newKeySet();
   private @Nullable SafetySnapshot snapshot;
   private Snapshots.@Nullable Hold hold;
 
@@ -147,15 +152,40 @@ public final class Safeguard implements AutoCloseable {
     hasBegun = true;
   }
 
-  /** The listings lack what the run leaves out. */
+  /** Notes a directory whose listing lacks an entry, which may be the old versions of a bucket. */
+  void noteListing(Node directory, int entries) {
+    if (scope.fs != null && entries == directory.attr().size() - 1) {
+      possibleBuckets.add(directory.attr().inode());
+    }
+  }
+
+  /** The listings lack what the run leaves out. Old versions are no part of the destination. */
   private Amount usage() throws AshlarException {
+    AshlarFileSystem fs = scope.fs;
+    Amount all = usage(scope.directory.attr().inode());
+    for (long bucket : possibleBuckets) {
+      Attr old =
+          fs == null
+              ? null
+              : Calls.orNull(
+                  () -> fs.lookup(bucket, ObjectVersion.DIRECTORY),
+                  ErrorCode.NOT_FOUND,
+                  ErrorCode.PERMISSION);
+      if (old != null) {
+        Amount hidden = usage(old.inode());
+        all = new Amount(all.entries() - hidden.entries() - 1, all.bytes() - hidden.bytes());
+      }
+    }
+    return all;
+  }
+
+  private Amount usage(long directory) throws AshlarException {
     AshlarFileSystem fs = scope.fs;
     TreeReply.Totals totals =
         fs == null
             ? null
             : Calls.orNull(
-                () -> fs.quotas().usage(scope.directory.attr().inode(), false).totals(),
-                ErrorCode.PERMISSION);
+                () -> fs.quotas().usage(directory, false).totals(), ErrorCode.PERMISSION);
     return totals == null ? Amount.NONE : new Amount(totals.inodes(), totals.bytes());
   }
 

@@ -136,7 +136,7 @@ public final class Sync {
   private List<Entry> list(Node source, TargetDirectory directory) throws IOException {
     FutureTask<List<Entry>> listing = null;
     if (!directory.isNew && directory.files.hasAllEntries()) {
-      listing = new FutureTask<>(() -> run.to.list(directory.target));
+      listing = new FutureTask<>(() -> run.listTarget(directory.target));
       RealWorld.INSTANCE.startLight("list", listing);
     }
     List<Entry> wanted;

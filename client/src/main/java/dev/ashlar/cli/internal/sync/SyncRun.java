@@ -8,6 +8,7 @@ import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.Modes;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -140,5 +141,11 @@ public final class SyncRun {
                 TreeMap::new,
                 Collectors.toList()))
         .values();
+  }
+
+  List<MasterReply.Entry> listTarget(Node directory) throws IOException {
+    List<MasterReply.Entry> entries = to.list(directory);
+    safeguard.noteListing(directory, entries.size());
+    return entries;
   }
 }

@@ -28,7 +28,7 @@ public final class FileCloner {
   /** Changes the attributes of the new file while it has no name. */
   @FunctionalInterface
   public interface Preparation {
-    void prepare(long inode) throws AshlarException;
+    void prepare(Attr staged) throws AshlarException;
   }
 
   private FileCloner() {}
@@ -68,8 +68,9 @@ public final class FileCloner {
       Preparation preparation)
       throws AshlarException {
     services.level().requireExtents("Cloning a file");
-    try (Lease target = options.stage(services, false).lease()) {
-      preparation.prepare(target.inode());
+    var staged = options.stage(services, false);
+    try (Lease target = staged.lease()) {
+      preparation.prepare(staged.attr());
       long size = 0;
       Deque<CompletableFuture<Boolean>> running = new ArrayDeque<>();
       for (Source source : sources) {

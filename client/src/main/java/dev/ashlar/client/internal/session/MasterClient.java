@@ -8,6 +8,7 @@ import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.RoutineActions;
 import dev.ashlar.protocol.internal.concurrent.Backoff;
+import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.concurrent.Turns;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
@@ -66,6 +67,7 @@ public final class MasterClient implements AutoCloseable {
   private final AtomicReference<@Nullable CompletableFuture<Session>> opening =
       new AtomicReference<>();
   private final GuardScope guards = new GuardScope(this);
+  private final SnapshotPins pins = new SnapshotPins(this);
   private final LongAdder commitSteps = new LongAdder();
   private volatile @Nullable Session session;
   private volatile long clientId;
@@ -118,6 +120,10 @@ public final class MasterClient implements AutoCloseable {
 
   public GuardScope guards() {
     return guards;
+  }
+
+  public SnapshotPins pins() {
+    return pins;
   }
 
   public World world() {
@@ -174,14 +180,20 @@ public final class MasterClient implements AutoCloseable {
           expected,
           request);
     }
+    T reply;
     try {
-      return expect(new Attempts(deadline).run(request), expected, request);
+      reply = expect(new Attempts(deadline).run(request), expected, request);
     } catch (AshlarException e) {
-      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
-        throw e;
+      if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
+        return expect(fallback.answer(this, request).orElseThrow(() -> e), expected, request);
       }
-      return expect(fallback.answer(this, request).orElseThrow(() -> e), expected, request);
+      if (!Retry.isOutage(e)) {
+        pins.confirm(request); // a name that is missing is an answer too
+      }
+      throw e;
     }
+    pins.confirm(request);
+    return reply;
   }
 
   /** Runs an administrative action. The masters' reports of its progress renew the deadline. */

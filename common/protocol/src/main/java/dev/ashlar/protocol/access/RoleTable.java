@@ -62,6 +62,7 @@ public final class RoleTable {
         TreeRequest.ListReplicas.class,
         TreeRequest.ListSiteJobs.class,
         TreeRequest.ListSafetySnapshots.class,
+        TreeRequest.GetSlot.class,
         TreeRequest.Compare.class,
         TreeRequest.LocateFiles.class,
         TreeRequest.FindClones.class,
@@ -172,6 +173,7 @@ public final class RoleTable {
         PosixCommand.SetLocks.class,
         ObjectCommand.MoveVersion.class,
         ObjectCommand.SettleRestored.class,
+        ObjectCommand.HideVersion.class,
         PosixCommand.CommitSmallFiles.class);
     require(
         Privilege.READ_ALL,

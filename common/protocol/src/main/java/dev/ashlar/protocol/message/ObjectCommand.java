@@ -24,6 +24,13 @@ public sealed interface ObjectCommand extends Command.Extension {
    */
   int UMASK = 0066;
 
+  /**
+   * An instruction among the extended attributes of an object's commit, from feature level 8. Its
+   * value is the inode of a multipart upload, in 8 bytes. The commit ends that upload, and fails
+   * with NOT_FOUND if it has ended already.
+   */
+  String COMPLETED_UPLOAD = "ashlar.completed-upload";
+
   /** The extended attribute of a directory that goes away with its last object. */
   String IMPLICIT = "user.s3-implicit";
 
@@ -131,13 +138,24 @@ public sealed interface ObjectCommand extends Command.Extension {
   record MoveVersion(long inode, long directory) implements ObjectCommand {}
 
   /**
-   * Completes the history of a key after a restore has written or removed this file. A current
-   * version that has never had a lock gets an id if it has none, and the default retention of its
-   * bucket. The key of an old version gets a delete marker if it has no latest entry. Any other
-   * file is left alone. It needs feature level 8. Answered by Done.
+   * Gives a current version that a restore has written, and that has never had a lock, an id if it
+   * has none, and the default retention of its bucket. Any other file is left alone. It needs
+   * feature level 8. Answered by Done.
    */
   @Tag(8200)
   record SettleRestored(long inode) implements ObjectCommand {}
+
+  /**
+   * Makes a file an old version as {@link MoveVersion} does, and adds a delete marker if its key
+   * has no latest entry then. It needs feature level 8. Answered by {@link ObjectReply.Placed}.
+   */
+  @Tag(8201)
+  record HideVersion(long inode) implements ObjectCommand {
+    /** The first of its two steps. */
+    public MoveVersion move() {
+      return new MoveVersion(inode, 0);
+    }
+  }
 
   /** A default retention from a key with limits, which --max-limited-lock keeps bounding. */
   @Tag(5303)

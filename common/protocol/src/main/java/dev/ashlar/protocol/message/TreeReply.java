@@ -220,4 +220,13 @@ public sealed interface TreeReply extends MasterReply.Tree {
       return contains(volume.isEmpty() ? schedule.path() : schedule.path() + "/" + volume);
     }
   }
+
+  /**
+   * The owner of a slot.
+   *
+   * @param snapshot its id, or 0 if the slot is free
+   * @param nextId all later snapshots get this id or a higher one
+   */
+  @Tag(8211)
+  record Slot(long snapshot, long nextId) implements TreeReply {}
 }

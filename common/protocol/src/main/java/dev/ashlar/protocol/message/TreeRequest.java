@@ -118,4 +118,11 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    */
   @Tag(7110)
   record ListSafetySnapshots(long directory, long after) implements TreeRequest {}
+
+  /**
+   * Asks which snapshot has a {@linkplain dev.ashlar.protocol.SnapshotIds slot} now. Answered by
+   * {@link TreeReply.Slot}.
+   */
+  @Tag(8210)
+  record GetSlot(int slot) implements TreeRequest {}
 }

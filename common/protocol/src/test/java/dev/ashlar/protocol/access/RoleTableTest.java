@@ -41,7 +41,7 @@ class RoleTableTest {
           OpenClientLeaseWithGrace ResumeClientLease ListProtections HoldSnapshotForSend FindClones
           ListSnapshots ListSchedules Compare LocateFiles GetFrozenAttr GetTreeUsage ListQuotas
           GetPendingUsage ListFrozenSettings LeaseVersion ReportClient ListCopies ListReplicas ListSiteJobs
-          ListSafetySnapshots
+          ListSafetySnapshots GetSlot
           """;
   private static final String WRITE =
       """
@@ -53,7 +53,7 @@ class RoleTableTest {
       CreateLockedSnapshot LockSnapshot HoldSnapshot ReleaseSnapshot CheckLockTerm ReportJob
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
       CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule MoveVersion Demote Reinstate
-      CreateSnapshotSet PutSiteJob RemoveSiteJob SettleRestored
+      CreateSnapshotSet PutSiteJob RemoveSiteJob SettleRestored HideVersion
       """;
   private static final String SCAN =
       """

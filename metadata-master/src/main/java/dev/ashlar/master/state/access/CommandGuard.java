@@ -242,19 +242,8 @@ public final class CommandGuard {
         manageTree(m);
         readers(m.frozen()).requireWholeTree(m.frozen());
       }
-      case ObjectCommand.MoveVersion m -> {
-        allowOnly(caller.uid() == 0, m);
-        permissions.require(m.inode(), Mode.WRITE);
-        StoreNames stores = new StoreNames(c);
-        // Otherwise the file would leave the caller's path, and its quota.
-        if (VersionPlace.find(c, m.inode())
-            .filter(at -> permissions.allows(at.bucket(), Mode.WRITE))
-            .filter(at ->
-                at.key().stream().limit(1).noneMatch(name -> stores.isReserved(at.bucket(), name)))
-            .isEmpty()) {
-          throw new Refusal(ErrorCode.INVALID, "The file is in no bucket of these credentials");
-        }
-      }
+      case ObjectCommand.MoveVersion m -> moveVersion(m);
+      case ObjectCommand.HideVersion m -> moveVersion(m.move());
       case ObjectCommand.SettleRestored m -> {
         allowOnly(caller.uid() == 0, m);
         permissions.require(m.inode(), Mode.WRITE);
@@ -396,6 +385,20 @@ public final class CommandGuard {
   /** Clears the set-ID bits that a file loses when the caller writes it. */
   public void clearSetId(long inode) {
     attributes.clearSetId(inode);
+  }
+
+  private void moveVersion(ObjectCommand.MoveVersion m) {
+    allowOnly(caller.uid() == 0, m);
+    permissions.require(m.inode(), Mode.WRITE);
+    StoreNames stores = new StoreNames(c);
+    // Otherwise the file would leave the caller's path, and its quota.
+    if (VersionPlace.find(c, m.inode())
+        .filter(at -> permissions.allows(at.bucket(), Mode.WRITE))
+        .filter(at ->
+            at.key().stream().limit(1).noneMatch(name -> stores.isReserved(at.bucket(), name)))
+        .isEmpty()) {
+      throw new Refusal(ErrorCode.INVALID, "The file is in no bucket of these credentials");
+    }
   }
 
   private void requireOpenable(long inode) {

@@ -38,6 +38,13 @@ public record Namespace(Changes c, DirectoryEntries names) {
   /** Longest target of a symbolic link in bytes, as on Linux. */
   private static final int MAX_TARGET_BYTES = 4095;
 
+  /** Unlike {@link #mkdir}, it applies the limit on keys, which old versions are exempt from. */
+  public AttrReply mkdirForClient(Command.Mkdir m) {
+    var _ = requireFreeName(m.parent(), m.name());
+    VersionedKey.requireDirectoryAllowed(c, m.parent(), m.name());
+    return mkdir(m);
+  }
+
   public AttrReply mkdir(Command.Mkdir m) {
     InodeRow parent = requireFreeName(m.parent(), m.name());
     int inherited = parent.attr().mode() & Attrs.SET_GID;

@@ -2,7 +2,6 @@ package dev.ashlar.master.state.object;
 
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.content.Journals;
-import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -128,15 +127,10 @@ public record Drafts(Changes c) {
   }
 
   /** See {@link ObjectCommand.SettleRestored}. */
-  void settleRestored(long inode, DirectoryEntries entries) {
+  void settleRestored(long inode) {
     c.requireLevel(FeatureLevel.VERSIONED_FILE_COMMANDS, "Versioning a restored file");
     TreeGuard.requireLive(inode);
     InodeRow file = Inodes.file(c, inode);
-    VersionPlace place = VersionPlace.find(c, inode).orElse(null);
-    if (place != null && place.isArchived()) {
-      new VersionedKey(c, place.bucket(), place.key()).markIfVacant(entries);
-      return;
-    }
     VersionedKey key = VersionedKey.locate(c, file.parent(), List.of(file.name()));
     VersionChain.Entry current = key == null ? null : key.current();
     if (key != null && current != null && !ObjectLocks.hasOrHad(c, inode)) {

@@ -44,7 +44,10 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       case ObjectCommand.MoveVersion m -> {
         return move(m);
       }
-      case ObjectCommand.SettleRestored m -> new Drafts(c).settleRestored(m.inode(), entries);
+      case ObjectCommand.SettleRestored m -> new Drafts(c).settleRestored(m.inode());
+      case ObjectCommand.HideVersion m -> {
+        return hide(m);
+      }
       case ObjectCommand.SetVersioning m -> BucketTable.setVersioning(c, m);
       case ObjectCommand.SetBucketLock m -> BucketTable.setLock(c, m, false);
       case ObjectCommand.SetLimitedBucketLock m -> BucketTable.setLock(c, m.lock(), true);
@@ -71,6 +74,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
     ObjectWrite.requireUnreserved(BucketTable.of(c, name.parent()), path);
     require(name.condition(), path.object(c, false), key);
     boolean hasDirectives = ObjectWrite.isMarked(c, name);
+    CompletedUpload upload = hasDirectives ? CompletedUpload.check(c, name) : null;
     List<CommitFiles.Xattr> xattrs =
         name.xattrs().stream()
             .filter(xattr -> !(hasDirectives && ObjectWrite.isDirective(xattr)))
@@ -102,7 +106,18 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
     if (c.level() >= FeatureLevel.BUCKET_HISTORY) {
       ObjectLocks.lockFolder(c, inode, ObjectWrite.requestedLock(name), name.parent());
     }
+    if (upload != null) {
+      upload.end();
+    }
     return Inodes.existing(c, inode).attr();
+  }
+
+  private ObjectReply.Placed hide(ObjectCommand.HideVersion m) {
+    c.requireLevel(FeatureLevel.VERSIONED_FILE_COMMANDS, "Hiding a version");
+    ObjectReply.Placed placed = move(m.move());
+    new VersionedKey(c, placed.bucket(), List.of(placed.key().split("/", -1)))
+        .markIfVacant(entries);
+    return placed;
   }
 
   private ObjectReply.Placed move(ObjectCommand.MoveVersion m) {

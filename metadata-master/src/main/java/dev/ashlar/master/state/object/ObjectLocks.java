@@ -83,6 +83,24 @@ public final class ObjectLocks {
     require(t, inode, false);
   }
 
+  /** Explains why a program that writes under a temporary name fails. */
+  public static void requireRenamable(Changes c, long inode) {
+    Row row = row(c, inode);
+    if (c.level() >= FeatureLevel.VERSIONED_FILE_COMMANDS && row.isRetained(c)) {
+      throw locked(
+          c,
+          inode,
+          "is locked until "
+              + end(c, row)
+              + ", so it cannot be renamed. A default retention locks a file once it is closed: write it under its final name, as 'ashlar sync' and 'ashlar put' do");
+    }
+  }
+
+  private static Instant end(Tables t, Row row) {
+    return Instant.ofEpochMilli(row.term.expectedEndMs(LockClock.of(t)))
+        .truncatedTo(ChronoUnit.SECONDS);
+  }
+
   /** Like {@link #requireUnlocked}, by the time of the command. */
   static void requireDeletable(Changes c, long inode, boolean bypassGovernance, ClockReading now) {
     advanceClock(c, inode, now);
@@ -110,8 +128,7 @@ public final class ObjectLocks {
           t,
           inode,
           "is locked until "
-              + Instant.ofEpochMilli(row.term.expectedEndMs(LockClock.of(t)))
-                  .truncatedTo(ChronoUnit.SECONDS)
+              + end(t, row)
               + (governance
                   ? ": only an S3 request that bypasses governance mode can change that"
                   : " in compliance mode: nobody can change that"));

@@ -49,10 +49,12 @@ public final class ObjectWrite implements VersionWrite {
   private final BucketSettings settings;
   private final @Nullable Attr replaced;
   private final @Nullable Supersession supersession;
+  private final @Nullable CompletedUpload upload;
 
   private ObjectWrite(Changes c, Name name) {
     this.c = c;
     this.name = name;
+    upload = CompletedUpload.check(c, name);
     settings = BucketTable.of(c, name.parent());
     KeyPath path = path(c, name);
     replaced = path.target();
@@ -116,10 +118,12 @@ public final class ObjectWrite implements VersionWrite {
 
   /** Whether an extended attribute of a commit is an instruction, which is not stored as it is. */
   public static boolean isDirective(CommitFiles.Xattr xattr) {
-    return xattr.name().equals(ObjectLock.XATTR) || xattr.name().equals(KeyLimits.OWNER_XATTR);
+    return xattr.name().equals(ObjectLock.XATTR)
+        || xattr.name().equals(KeyLimits.OWNER_XATTR)
+        || xattr.name().equals(ObjectCommand.COMPLETED_UPLOAD);
   }
 
-  private static byte @Nullable [] directive(Name name, String xattr) {
+  static byte @Nullable [] directive(Name name, String xattr) {
     return name.xattrs().stream()
         .filter(given -> given.name().equals(xattr))
         .findFirst()
@@ -196,6 +200,9 @@ public final class ObjectWrite implements VersionWrite {
     }
     if (settings.lock() != null) {
       ObjectLocks.lockNew(c, inode, requestedLock(name), name.parent());
+    }
+    if (upload != null) {
+      upload.end();
     }
   }
 

@@ -31,6 +31,12 @@ import org.jspecify.annotations.Nullable;
  * @param names lead from the bucket to the entry
  */
 public record VersionedKey(Changes c, long bucket, List<String> names) {
+  /**
+   * Further above an entry, a directory with a name of one byte is not taken for a bucket, which S3
+   * could not have created. That keeps the search below 1,000 rows.
+   */
+  private static final int NEAR_LEVELS = 320;
+
   /** Returns null unless the sender of the command must keep the versions of this entry. */
   public static @Nullable VersionedKey find(Changes c, long directory, List<String> names) {
     VersionedKey key = locate(c, directory, names);
@@ -65,13 +71,17 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
       return null;
     }
     Deque<String> key = new ArrayDeque<>(names);
-    // No key has more names than this, so a bucket further up cannot have the entry as an object.
-    int maxNames = ObjectRequest.MAX_KEY_BYTES / 2;
-    for (InodeRow at = c.inode(directory);
-        at != null && key.size() <= maxNames;
-        at = c.inode(at.parent())) {
-      if (c.bytes(Inodes.xattrKey(at.attr().inode(), BucketXattrs.VERSIONING)) != null) {
+    // The directories in a bucket have valid keys, so none further up can have this one.
+    int keyBytes = 0;
+    for (InodeRow at = c.inode(directory); at != null; at = c.inode(at.parent())) {
+      int nameBytes = FileNames.toBytes(at.name()).length;
+      if ((nameBytes > 1 || key.size() <= NEAR_LEVELS)
+          && c.bytes(Inodes.xattrKey(at.attr().inode(), BucketXattrs.VERSIONING)) != null) {
         return new VersionedKey(c, at.attr().inode(), List.copyOf(key));
+      }
+      keyBytes += nameBytes + 1;
+      if (keyBytes > ObjectRequest.MAX_KEY_BYTES) {
+        break;
       }
       key.addFirst(at.name());
     }
@@ -92,6 +102,23 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
               + " bytes, or a part that starts with "
               + ObjectVersion.RESERVED
               + ": choose another name");
+    }
+  }
+
+  /** Refuses a directory whose files would be too far from their bucket to get versions. */
+  public static void requireDirectoryAllowed(Changes c, long parent, String name) {
+    VersionedKey key = find(c, parent, name);
+    if (key != null) {
+      key.requireFolderKey();
+    }
+  }
+
+  void requireFolderKey() {
+    if (FileNames.toBytes(String.join("/", names) + "/").length > ObjectRequest.MAX_KEY_BYTES) {
+      throw refusal(
+          "its files could not have versions, because their keys would have more than "
+              + ObjectRequest.MAX_KEY_BYTES
+              + " bytes: choose a shorter path");
     }
   }
 
@@ -133,7 +160,7 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
    * suspended, because the marker "null" would replace a version.
    */
   void markIfVacant(DirectoryEntries entries) {
-    if (!names.isEmpty() && isValid() && chain().find("") == null && chain().newestOld() != null) {
+    if (isValid() && chain().find("") == null && chain().newestOld() != null) {
       var enabled = new BucketSettings(BucketSettings.Versioning.ENABLED, settings().lock());
       var _ = new Supersession(c, enabled, chain()).addDeleteMarker(entries);
     }

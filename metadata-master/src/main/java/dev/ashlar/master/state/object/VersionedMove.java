@@ -44,12 +44,14 @@ public final class VersionedMove {
     }
 
     if (moved.isDirectory() && moved.size() > 0) {
-      if (from != null) {
-        throw needsCopy(from, "moving a directory would take its objects from their keys");
-      }
-      if (either.settings().lock() != null) {
-        throw needsCopy(either, "the files of a directory that is moved there would get no lock");
-      }
+      throw needsCopy(
+          either,
+          from != null
+              ? "moving a directory would take its objects from their keys"
+              : "the files of a directory that is moved there would not become versions");
+    }
+    if (to != null && moved.isDirectory()) {
+      to.requireFolderKey();
     }
     if (to != null && KeyPath.isRegularFile(moved) && moved.links() > 1) {
       throw needsCopy(to, "a file with hard links cannot become a version");

@@ -157,7 +157,7 @@ public final class Delegations {
         || !Quotas.above(c, parent).isEmpty()
         || VersionedKey.covers(c, parent)
         || SnapshotFence.covers(c, parent)) {
-      return new PosixReply.Delegated(namespace.mkdir(m.directory()).attr(), 0, "");
+      return new PosixReply.Delegated(namespace.mkdirForClient(m.directory()).attr(), 0, "");
     }
     Attr directory =
         c.asDelegated(row.next, c.nowNs(), () -> namespace.mkdir(m.directory()).attr());

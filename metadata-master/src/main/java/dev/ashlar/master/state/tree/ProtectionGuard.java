@@ -256,8 +256,11 @@ public final class ProtectionGuard {
    * may have locked objects. Such snapshots and objects are found by name.
    */
   public static void requireMovable(Changes c, long parent, String name, EntryRow entry) {
-    requireChangeable(c, parent, name);
     boolean directory = entry.type() == FileType.DIRECTORY;
+    if (!directory) {
+      ObjectLocks.requireRenamable(c, entry.inode());
+    }
+    requireChangeable(c, parent, name);
     if (directory) {
       BucketTable.requireMovable(c, entry.inode());
     }

@@ -65,6 +65,7 @@ public record ReplicaGuard(Changes c) {
       case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE -> {}
       case Command.Truncate m -> requireWritable(m.inode());
       case ObjectCommand.MoveVersion m -> requireTreeChangeable(m.inode());
+      case ObjectCommand.HideVersion m -> requireTreeChangeable(m.inode());
       case ObjectCommand.SettleRestored m -> requireTreeChangeable(m.inode());
       case ObjectCommand.Remove m -> requireTreeChangeable(m.bucket());
       case ObjectCommand.Delete m -> requireTreeChangeable(m.bucket());
