@@ -23,6 +23,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
+import dev.ashlar.protocol.internal.names.ClusterDirectories;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
@@ -37,10 +38,12 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.Precondition;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -91,6 +94,13 @@ class VersionedFilesTest {
 
   /** Stores a sparse file as 'ashlar put' does. */
   private long put(String name) {
+    return assertInstanceOf(
+            ExtentReply.FilesCommitted.class, commit(CommitFiles.Name.of(bucket, name, true)))
+        .attr()
+        .inode();
+  }
+
+  private Message commit(CommitFiles.Name name) {
     MasterReply.Opened staged =
         opened(w.ask(new Command.Stage(bucket, 0644, 0, 0, "", 0, new long[0])));
     long inode = staged.attr().inode();
@@ -100,18 +110,10 @@ class VersionedFilesTest {
             List.of(),
             7,
             5,
-            CommitFiles.Name.of(bucket, name, true));
-    assertInstanceOf(
-        ExtentReply.FilesCommitted.class,
-        w.ask(
-            new CommitFiles(
-                inode,
-                staged.epoch(),
-                0,
-                List.of(),
-                List.of(file),
-                ExtentCommand.Allocation.NONE)));
-    return inode;
+            name);
+    return w.ask(
+        new CommitFiles(
+            inode, staged.epoch(), 0, List.of(), List.of(file), ExtentCommand.Allocation.NONE));
   }
 
   @Test
@@ -140,7 +142,15 @@ class VersionedFilesTest {
     assertTrue(find("k", "").version().deleteMarker());
     assertTrue(find("moved", "").version().deleteMarker());
 
+    long restored = put("restored");
+    long hidden = put("d");
+    assertInstanceOf(ObjectReply.Placed.class, w.ask(new ObjectCommand.HideVersion(hidden)));
+    assertTrue(find("d", "").version().deleteMarker());
+    completeUpload();
+
     retainByDefault();
+    done(w.ask(new ObjectCommand.SettleRestored(restored)));
+    assertTrue(isLocked(restored));
     assertTrue(isLocked(put("locked")));
     MasterReply.Opened draft = w.create(bucket, "draft");
     attr(w.ask(new Command.Truncate(draft.attr().inode(), draft.epoch(), 9, 0)));
@@ -153,6 +163,27 @@ class VersionedFilesTest {
     if (record != null) {
       RecordedLog.write(Path.of(record), new MetadataState(), w.log);
     }
+  }
+
+  /** Only the first commit that names an upload succeeds. */
+  private void completeUpload() {
+    long area = w.mkdir(Attr.ROOT, ClusterDirectories.UPLOADS);
+    long upload = w.mkdir(w.mkdir(area, Long.toString(bucket)), "id");
+    done(w.ask(new Command.SetXattr(upload, ObjectCommand.DIGEST, new byte[1], false, false)));
+    var ends =
+        new CommitFiles.Xattr(
+            ObjectCommand.COMPLETED_UPLOAD,
+            ByteBuffer.allocate(Long.BYTES).putLong(upload).array());
+    var name =
+        new CommitFiles.Name(
+            bucket,
+            List.of(),
+            0755 | CommitFiles.Name.IMPLICIT,
+            "uploaded",
+            CommitFiles.Condition.ANY,
+            List.of(ends));
+    assertInstanceOf(ExtentReply.FilesCommitted.class, commit(name));
+    refused(ErrorCode.NOT_FOUND, commit(name));
   }
 
   @Test
