@@ -92,6 +92,14 @@ public final class FileLocks {
     return manager.holds(key(owner));
   }
 
+  /**
+   * The {@link System#nanoTime} from which the masters count the term of this client's locks, or
+   * empty if it has lost them. Only the first call may send a request.
+   */
+  public OptionalLong confirmedNs() throws AshlarException {
+    return manager.renewedNs();
+  }
+
   private static PosixCommand.LockKey key(LockOwner owner) {
     return new PosixCommand.LockKey(
         owner.inode(), owner.kind() == LockOwner.Kind.FLOCK, owner.id());

@@ -8,6 +8,7 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.client.FileLocks;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.files.internal.LockGrant;
@@ -25,6 +26,9 @@ public final class LockCommand extends DescribedCommand {
   private static final int NOT_STARTED = 127;
   private static final Duration CHECK_INTERVAL = Duration.ofMillis(100);
 
+  /** The masters' term of 15 s, less the time to stop a command. */
+  private static final Duration SAFE_TERM = Duration.ofSeconds(12);
+
   public LockCommand() {
     super(
         "lock [--shared] [--timeout DURATION] REMOTE -- COMMAND [ARGUMENT...]",
@@ -33,7 +37,8 @@ public final class LockCommand extends DescribedCommand {
         Takes the lock that flock(2) takes on a mount, and creates REMOTE if it is missing.
         COMMAND gets a number in ASHLAR_FENCING_TOKEN that grows with every grant.
         The lock ends with COMMAND, or 15 to 20 s after the masters last heard from this process.
-        COMMAND is terminated once such a loss is known; until then only the token protects you.
+        COMMAND is stopped before that can happen. It goes on if the lock is confirmed, and is
+        killed if the lock is lost or this process is killed.
         Exit code: COMMAND's own; 75 after --timeout; 127 if COMMAND cannot be started;
         1 if the lock was lost.
         """,
@@ -59,13 +64,16 @@ public final class LockCommand extends DescribedCommand {
     Duration timeout = in.duration("timeout", Duration.ofNanos(Long.MAX_VALUE));
     try (Connection connection = Connection.open(in);
         PosixFileSystem posix = new PosixFileSystem(connection.fs());
-        ChildProcess child = new ChildProcess()) {
+        ChildProcess child = new ChildProcess();
+        LockWatchdog watchdog = new LockWatchdog()) {
       connection.beforeStop(child::close);
-      LockGrant grant =
-          LockGrant.acquire(connection.fs(), posix.locks(), path, !in.has("s"), timeout);
+      FileLocks locks = posix.locks();
+      LockGrant grant = LockGrant.acquire(connection.fs(), locks, path, !in.has("s"), timeout);
       if (grant == null) {
         return report(in, path + " is locked by another process", NOT_ACQUIRED);
       }
+      long confirmedNs = locks.confirmedNs().orElseThrow(() -> lost(path));
+      Duration safeUntil = safeUntil(confirmedNs);
       Process process;
       try {
         process =
@@ -75,18 +83,34 @@ public final class LockCommand extends DescribedCommand {
       } catch (IOException e) {
         return report(in, Program.explain(e), NOT_STARTED);
       }
+      watchdog.allow(process.pid(), safeUntil);
       boolean ended = false;
       while (!ended) {
         ended = process.waitFor(CHECK_INTERVAL);
-        if (!posix.locks().holds(grant.owner()) && !child.isClosed()) {
-          throw new FailedException(
-              "The lock on "
-                  + path
-                  + " was lost while the command ran, because the masters did not hear from this process in time");
+        long latestNs = locks.confirmedNs().orElse(confirmedNs);
+        if (!locks.holds(grant.owner()) && !child.isClosed()) {
+          throw lost(path);
+        }
+        if (!ended && latestNs != confirmedNs) {
+          confirmedNs = latestNs;
+          watchdog.allow(process.pid(), safeUntil(confirmedNs));
         }
       }
+      watchdog.release();
       return process.exitValue();
     }
+  }
+
+  /** Reads the watchdog's clock first, so that a pause can only make the result earlier. */
+  private static Duration safeUntil(long confirmedNs) throws IOException {
+    return LockWatchdog.now().plus(SAFE_TERM).minusNanos(System.nanoTime() - confirmedNs);
+  }
+
+  private static FailedException lost(String path) {
+    return new FailedException(
+        "The lock on "
+            + path
+            + " was lost while the command ran, because the masters did not hear from this process in time");
   }
 
   private static int report(Invocation in, String message, int exitCode) {

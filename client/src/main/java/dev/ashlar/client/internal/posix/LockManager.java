@@ -263,6 +263,14 @@ public final class LockManager {
     }
   }
 
+  /** See {@link ClientLease#renewedNs}. A lease without a renewal gets one first. */
+  public OptionalLong renewedNs() throws AshlarException {
+    if (lease.renewedNs().isEmpty()) {
+      lease.confirm();
+    }
+    return lease.renewedNs();
+  }
+
   private void lost(long clientLease) {
     lost(owned -> owned.clientLease == clientLease);
   }

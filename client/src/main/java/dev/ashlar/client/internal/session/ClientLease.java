@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
@@ -109,6 +110,12 @@ public final class ClientLease implements AutoCloseable {
       awaitResumption();
       var _ = current();
     }
+  }
+
+  /** When the last successful renewal of the present lease was sent, if there was one. */
+  public OptionalLong renewedNs() {
+    Long timeNs = services.keepAlive().renewedNs(current());
+    return timeNs == null ? OptionalLong.empty() : OptionalLong.of(timeNs);
   }
 
   private synchronized void startResumption(long lease) {

@@ -80,6 +80,11 @@ public final class KeepAlive implements AutoCloseable {
     return isRecent(renewedNs.get(epoch));
   }
 
+  /** When the last successful renewal of a lease was sent; null if there was none. */
+  synchronized @Nullable Long renewedNs(long epoch) {
+    return renewedNs.get(epoch);
+  }
+
   private boolean isRecent(@Nullable Long timeNs) {
     return timeNs != null && world.nanoTime() - timeNs < interval.toNanos() * 4 / 3;
   }
