@@ -257,7 +257,7 @@ class VolumeGuestTest {
               cluster,
               rig,
               """
-              device=$(volume map vm1 --link /dev/vm1); cp -a $device /dev/other; exec 5< /dev/other
+              device=$(readlink -f $(volume map vm1 --link /dev/vm1)); cp -a $device /dev/other; exec 5< /dev/other
               echo "holding $device"; read -r line; exec 5<&-
               seq 1000 | dd of=$device bs=4k conv=fsync; echo "wrote after the last close"
               until [ "$(ls /host/run/ashlar-mappings)" = lock ]; do sleep 1; done; echo recalled

@@ -62,8 +62,9 @@ class VolumeMapTest {
   @Test
   void aFileSystemOutlivesItsGateway() throws IOException {
     rig.volume("create ext4 256m");
-    String device = map("ext4 --link link");
-    assertEquals(device, map("ext4"));
+    assertEquals(rig.sh("echo $(pwd -P)/link").strip(), map("ext4 --link link"));
+    String device = map("ext4");
+    assertEquals(device, rig.sh("readlink -f link").strip());
     rig.sh("mkfs.ext4 -q " + device + "; mount -o errors=remount-ro " + device + " mnt");
     rig.mustFail("./ashlar volume unmap ext4", "mounted on");
     String gateway = mapped("gatewayPid");
@@ -161,7 +162,7 @@ class VolumeMapTest {
   @Tag("slow")
   void aForcedDetachEndsTheMapping() {
     rig.volume("create taken 8m");
-    String device = map("taken --link link");
+    String device = rig.sh("readlink -f " + map("taken --link link")).strip();
     rig.sh(
         """
         exec 5< %1$s

@@ -54,7 +54,7 @@ public final class MapAction {
               VolumeAction.option(
                   "link",
                   "PATH",
-                  "create a symbolic link that leads to the device while it is mapped"),
+                  "create and print a symbolic link that leads to the device while it is mapped"),
               VolumeAction.flag(
                   "shared", "let several hosts map it, and write in turns; use only with O_DIRECT"),
               VolumeAction.flag(
@@ -411,7 +411,7 @@ public final class MapAction {
       replaceLink(mapping.deviceLink(), device.path());
       replaceLink(link, mapping.deviceLink());
     }
-    in.terminal().out().println(device.path());
+    in.terminal().out().println(link == null ? device.path() : link);
     in.terminal().out().flush();
   }
 
