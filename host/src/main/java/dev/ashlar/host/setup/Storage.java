@@ -121,8 +121,8 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
       return add(source.resolve(name.run()), Host.MASTER_UNIT, List.of(), _ -> {});
     }
     Path home =
-        source == null
-            ? addSystemDisk()
+        source == null || (encrypted && source.equals(host.path(MASTER_IMAGE)))
+            ? addSystemDisk(source != null)
             : add(
                 source,
                 Host.MASTER_UNIT,
@@ -144,10 +144,18 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
         : addMaster(home, () -> name);
   }
 
-  private Path addSystemDisk() throws IOException {
+  /**
+   * @param chosen whether the operator has named the container
+   */
+  private Path addSystemDisk(boolean chosen) throws IOException {
     Path state = host.path(STATE);
     Path image = host.path(MASTER_IMAGE);
     if (!encrypted || host.machine.isEncrypted(state)) {
+      if (host.machine.fileSystemType(Mount.nearestExisting(state)).equals("btrfs")) {
+        throw new FailedException(
+            state
+                + " is on btrfs, where a power cut can damage the metadata: give --master-disk a blank device, or a directory on ext4 or xfs");
+      }
       advice().checkFileSystem(Mount.nearestExisting(state), Host.MASTER_UNIT);
       if (Files.isDirectory(state)) {
         earlier.checkMasterHome(state, state);
@@ -156,6 +164,11 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
     }
     long bytes = Math.min(MAX_IMAGE_BYTES, host.machine.usableBytes(state) / 4) & -(1 << 20);
     boolean exists = Files.exists(image) && !signatures(host, image).isEmpty();
+    if (!exists && !chosen && !host.machine.isEncrypted(Mount.nearestExisting(host.etc))) {
+      throw new FailedException(
+          "The system's disk is not encrypted and holds the key, so it cannot protect the metadata: name another device with --master-disk. To accept that whoever gets this disk can read all file names and S3 secrets, add --master-disk "
+              + image);
+    }
     if (!exists && bytes < MIN_BYTES) {
       throw new FailedException(
           "The file system of " + state + " has under 2 GiB free: make room, or use --master-disk");
@@ -289,7 +302,8 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
 
   /** The mount point of a device that has been prepared, or else null. */
   static @Nullable Path mountPointOf(Host host, Path device) throws IOException {
-    if (!host.machine.isBlockDevice(device)) {
+    boolean isImage = device.equals(host.path(MASTER_IMAGE)) && Files.isRegularFile(device);
+    if (!isImage && !host.machine.isBlockDevice(device)) {
       return null;
     }
     // The mount table comes first, because a failing device may hang or return nothing.

@@ -44,6 +44,8 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @Tag("extended")
 class InterruptedPlansTest {
+  private static final String CONTAINER = " --master-disk /var/lib/ashlar-master.luks";
+
   private Path root;
   private Path saved;
   private FakeMachine machine;
@@ -77,8 +79,21 @@ class InterruptedPlansTest {
   }
 
   @Test
+  void initKeepsTheMetadataOffBtrfs() throws Exception {
+    machine.facts.put("type " + host.path("/var/lib/ashlar"), "btrfs");
+    String init = "init --address 127.0.0.1 --disk /dev/sdb";
+    FailedException refusal = assertThrows(FailedException.class, () -> machine.runAshlar(init));
+    assertTrue(refusal.getMessage().contains("is on btrfs"), refusal::getMessage);
+    machine.runAshlar(init + " --master-disk /dev/sdc");
+  }
+
+  @Test
   void initWithEncryption() throws Exception {
-    interruptEverywhere("init --address 127.0.0.1 --disk /dev/sdb --encrypt");
+    String init = "init --address 127.0.0.1 --disk /dev/sdb --encrypt";
+    FailedException refusal = assertThrows(FailedException.class, () -> machine.runAshlar(init));
+    assertTrue(refusal.getMessage().contains("holds the key"), refusal::getMessage);
+    assertEquals(Map.of(), machine.all("signature"));
+    interruptEverywhere(init + CONTAINER);
     assertTrue(host.requiresEncryption(machine.terminal));
     assertEquals(2, Host.lines(host.path("/etc/crypttab")).size());
     assertEquals(List.of("", ""), List.copyOf(machine.all("subsystem").values()));
@@ -213,7 +228,7 @@ class InterruptedPlansTest {
 
   @Test
   void doctorObjectsOnlyToTheBootEntriesOfAnOlderRelease() throws Exception {
-    machine.runAshlar("init --address 127.0.0.1 --disk /dev/sdb --encrypt");
+    machine.runAshlar("init --address 127.0.0.1 --disk /dev/sdb --encrypt" + CONTAINER);
     List<String> problems = new ArrayList<>();
     StorageAdvice advice = new StorageAdvice(host, (problem, _) -> problems.add(problem));
     advice.checkBootEntries();
@@ -338,7 +353,7 @@ class InterruptedPlansTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"", " --encrypt"})
+  @ValueSource(strings = {"", " --encrypt" + CONTAINER})
   @Tag("slow")
   void initRecoversTheClusterOnItsDisks(String options) throws Exception {
     String init = "init --address 127.0.0.1 --disk /dev/sdb" + options;
@@ -720,7 +735,7 @@ class InterruptedPlansTest {
             + FakeCluster.address("h2", Host.MASTER_PORT);
     host.write(
         host.path("/invitation"), Invitation.of("h1", List.of(peer), encrypted, ca).encode());
-    return "join /invitation --address 127.0.0.1 --disk /dev/sdb";
+    return "join /invitation --address 127.0.0.1 --disk /dev/sdb" + (encrypted ? CONTAINER : "");
   }
 
   /** Makes h1 one of the three members of a cluster, in which h4 has a spare master. */
