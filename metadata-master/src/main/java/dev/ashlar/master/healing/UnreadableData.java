@@ -50,7 +50,7 @@ public record UnreadableData(Kind kind, long chunks, List<Long> files) {
             ? Problem.of(
                 HealthCode.DATA_LOST,
                 "Too few blocks are left to decode " + count + ", so some bytes cannot be read",
-                "Reattach failed or missing disks if you can, and delete nothing. Run 'ashlar fsck' for the exact list of damaged files and volumes. Heal them from good copies with 'ashlar repair', and give up the rest with 'ashlar repair --accept-loss'. Never delete a file in /.volumes: run 'ashlar volume salvage' for a volume that cannot be repaired (add --yes in a script)")
+                "Reattach failed or missing disks if you can, and delete nothing. Run 'ashlar fsck' for the exact list of damaged files and volumes. Heal them from good copies with 'ashlar repair', and give up the rest with 'ashlar repair --accept-loss'. Run 'ashlar volume salvage' for a volume that cannot be repaired (add --yes in a script)")
             : Problem.of(
                 HealthCode.DATA_UNAVAILABLE,
                 count

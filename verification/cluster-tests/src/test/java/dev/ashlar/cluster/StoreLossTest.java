@@ -88,7 +88,7 @@ class StoreLossTest extends StoreFixture {
     assertFalse(report.contains("volume v@before") || report.contains("volume v@."), report);
     InProcessCluster.await(
         "health to protect the store's files",
-        () -> fs.admin().health().toString().contains("Never delete a file in /.volumes"));
+        () -> fs.admin().health().toString().contains("Run 'ashlar volume salvage' for a volume"));
     verify("v@before", before);
 
     Arrays.fill(tags, 256, 512, 0);

@@ -36,6 +36,7 @@ public record KnownHost(String name, List<String> disks) {
     return !present.isEmpty() && Collections.disjoint(present, disks);
   }
 
+  /** Tells a user that the host has been replaced. */
   public String failure() {
     return "Another host has joined as "
         + name
