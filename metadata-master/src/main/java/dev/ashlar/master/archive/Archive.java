@@ -6,6 +6,7 @@ import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.raft.Replicator;
+import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -72,6 +73,9 @@ public final class Archive implements AutoCloseable {
   private volatile boolean spaceWanted;
   private volatile boolean disksWaking;
 
+  /** Whether the metadata has been held, and has had no archive since. */
+  private volatile boolean recovered;
+
   /** When the archive was last seen to be restorable, or to have nothing to do. */
   private volatile long restorableNs;
 
@@ -103,6 +107,7 @@ public final class Archive implements AutoCloseable {
     test = new RestoreTest(context, keeper, scratch);
     barrier = new ArchiveBarrier(context.world::nanoTime);
     restorableNs = context.world.nanoTime();
+    recovered = held.getAsBoolean();
   }
 
   /** One round, on the duty thread. */
@@ -117,6 +122,7 @@ public final class Archive implements AutoCloseable {
         || context.metadata.topology().disks().isEmpty()) {
       restorableNs = context.world.nanoTime();
     }
+    recovered = held.getAsBoolean() || (recovered && keeper.content() == null);
     disksWaking =
         context.metadata.topology().disks().keySet().stream().anyMatch(context::isWorthWaitingFor);
     boolean stuck = lateNs() >= STUCK_NS;
@@ -197,16 +203,33 @@ public final class Archive implements AutoCloseable {
     return isWaking() || (log.idleNs() >= REST_NS && behindNs() < WAKING_KNOWN_NS);
   }
 
+  /** A recovered cluster has no archive to continue. It gives up if no disk takes the new one. */
+  private boolean awaitsFirstBase() {
+    return enabled
+        && keeper.content() == null
+        && !keeper.isUnsupported()
+        && !context.placement.readable().isEmpty()
+        && (keeper.isStartingTimeline() || (recovered && behindNs() < STUCK_NS));
+  }
+
   /**
    * Wakes all disks before the first change after a rest, and delays the change until the archive
    * can take it. A spin-up would otherwise outlast the time for which a change may stay unarchived.
-   * Fails with RETRY while any disk spins up, because a writer would leave out its block.
+   * Fails with RETRY while any disk spins up, because a writer would leave out its block, and until
+   * a recovered cluster has its first base.
    */
-  public CompletableFuture<?> beforeChange(Command command) {
+  public CompletableFuture<?> beforeChange(long client, Command command) {
     LogArchiver log = keeper.log();
-    if (log == null
-        || command instanceof Command.OpenSession
-        || command instanceof Command.CloseSession) {
+    if (command instanceof Command.OpenSession || command instanceof Command.CloseSession) {
+      return NOW;
+    }
+    // A client of the lost masters must learn that its session has ended before any RETRY, which
+    // would leave it in doubt about the outcome.
+    if (awaitsFirstBase()
+        && context.metadata.read(t -> t.bytes(Table.SESSIONS.key(client)) != null)) {
+      return retry("Waiting for the first archive of the recovered metadata");
+    }
+    if (log == null) {
       return NOW;
     }
     if (!mayBeAsleep(log)) {
@@ -219,11 +242,12 @@ public final class Archive implements AutoCloseable {
   }
 
   private static CompletableFuture<Boolean> retryIf(boolean waking) {
-    return waking
-        ? CompletableFuture.failedFuture(
-            new AshlarException(
-                ErrorCode.RETRY, "Waiting for disks to spin up", ErrorReason.IN_PROGRESS, ""))
-        : NOW;
+    return waking ? retry("Waiting for disks to spin up") : NOW;
+  }
+
+  private static CompletableFuture<Boolean> retry(String reason) {
+    return CompletableFuture.failedFuture(
+        new AshlarException(ErrorCode.RETRY, reason, ErrorReason.IN_PROGRESS, ""));
   }
 
   /**

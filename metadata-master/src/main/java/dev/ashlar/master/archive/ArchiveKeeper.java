@@ -88,6 +88,8 @@ final class ArchiveKeeper {
   private volatile @Nullable LogArchiver log;
   private volatile @Nullable Content content;
   private volatile boolean unsupported;
+  private volatile boolean startingTimeline;
+  private boolean triedFirstBase;
 
   /** The disks are listed again when one of these changes. */
   private record Inputs(
@@ -121,6 +123,11 @@ final class ArchiveKeeper {
   /** Whether every chunk server is of a release without the archive. */
   boolean isUnsupported() {
     return unsupported;
+  }
+
+  /** Whether the first attempt to write the base of a recovered cluster is under way. */
+  boolean isStartingTimeline() {
+    return startingTimeline;
   }
 
   long bases() {
@@ -316,11 +323,14 @@ final class ArchiveKeeper {
       if (found != null && !needsBase(found, true)) {
         return; // that write has shown that no better disks are available
       }
+      startingTimeline = !hadBase && !triedFirstBase && recovery().retaining();
+      triedFirstBase |= startingTimeline;
       new BaseWriter(context, current).write();
       lastBaseId = context.nextFileId();
       damaged = false;
       bases.incrementAndGet();
     } finally {
+      startingTimeline = false;
       long now = context.world.nanoTime();
       restEndNs = now + Math.max(MIN_REST_NS, REST_FACTOR * (now - beganNs));
     }

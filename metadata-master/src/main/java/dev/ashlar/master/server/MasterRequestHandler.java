@@ -433,7 +433,7 @@ final class MasterRequestHandler implements RpcHandler {
     var _ =
         leader
             .archive()
-            .beforeChange(filled)
+            .beforeChange(s.client(), filled)
             .thenCompose(_ -> leader.journalGate().before(s.client(), filled))
             .thenCompose(_ -> metadata.propose(entry))
             .thenCompose(reply -> leader.journalGate().after(filled, reply))

@@ -2,6 +2,7 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -202,6 +203,12 @@ final class MetadataRecoveryTest {
       fs.admin().recovery(new RecoveryRequest.AcceptRecovery(seen), MasterReply.Text.class);
       fs.admin()
           .recovery(new RecoveryRequest.AcceptRecovery(seen), MasterReply.Text.class); // retry
+      fs.mkdirs("/after", 0755);
+      assertNotNull(
+          fs.admin()
+              .recovery(new RecoveryRequest.GetArchive(), RecoveryReply.Archive.class)
+              .state(),
+          "a change was acknowledged that the disks cannot bring back");
       assertOfAnotherRecovery(fs, new RecoveryRequest.PurgeRecovery(earlier, true));
       InProcessCluster.await("the journal's recovery", () -> fs.admin().journals().isEmpty());
       FixtureJournal.verify(fs);
