@@ -55,7 +55,6 @@ public final class AccessKeys {
 
   /** Creates a key with a given id and secret. Fails with EXISTS if its name or id is taken. */
   public Created add(AccessKey key, String secret, KeyLimits limits) throws AshlarException {
-    requireSupport();
     if (limits.noBypass()) {
       services
           .level()
@@ -83,7 +82,6 @@ public final class AccessKeys {
 
   /** All keys, by name. */
   public List<AccessKey> list() throws AshlarException {
-    requireSupport();
     return services
         .masters()
         .query(new ObjectRequest.ListAccessKeys(), ObjectReply.AccessKeys.class)
@@ -95,7 +93,6 @@ public final class AccessKeys {
 
   /** Removes the key with this id. */
   public void remove(String id) throws AshlarException {
-    requireSupport();
     services.masters().run(new ObjectCommand.RemoveAccessKey(id));
   }
 
@@ -109,9 +106,6 @@ public final class AccessKeys {
 
   /** The limits of the keys that have any, by their ids. */
   public Map<String, KeyLimits> limits() throws AshlarException {
-    if (!services.level().atLeast(FeatureLevel.OBJECT_VERSIONS)) {
-      return Map.of();
-    }
     ObjectReply.LimitedKeys all =
         services.masters().query(new ObjectRequest.ListKeyLimits(), ObjectReply.LimitedKeys.class);
     return IntStream.range(0, all.ids().size())
@@ -122,21 +116,10 @@ public final class AccessKeys {
   /** See {@link ObjectRequest.Authenticate}. */
   public ObjectReply.Authenticated authenticate(
       String id, String scope, String text, String signature) throws AshlarException {
-    if (services.level().recentlyAtLeast(FeatureLevel.OBJECT_VERSIONS)) {
-      return services
-          .masters()
-          .query(
-              new ObjectRequest.Authenticate(new ObjectRequest.Verify(id, scope, text, signature)),
-              ObjectReply.Authenticated.class);
-    }
-    if (scope.isEmpty()) {
-      services.level().require(FeatureLevel.OBJECT_VERSIONS, "Signature Version 2");
-    }
-    return new ObjectReply.Authenticated(verify(id, scope, text, signature), KeyLimits.NONE);
-  }
-
-  /** Fails unless the cluster's feature level has keys and objects. */
-  public void requireSupport() throws AshlarException {
-    services.level().require(FeatureLevel.OBJECTS, "S3");
+    return services
+        .masters()
+        .query(
+            new ObjectRequest.Authenticate(new ObjectRequest.Verify(id, scope, text, signature)),
+            ObjectReply.Authenticated.class);
   }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.batch.PackWriter;
 import dev.ashlar.client.internal.batch.SmallFileCommitter;
 import dev.ashlar.client.internal.buffer.BufferPool;
 import dev.ashlar.client.internal.buffer.CacheBudget;
@@ -11,13 +12,11 @@ import dev.ashlar.client.internal.file.FileCloner;
 import dev.ashlar.client.internal.file.MutableFile;
 import dev.ashlar.client.internal.file.PutOptions;
 import dev.ashlar.client.internal.file.SetIdBits;
-import dev.ashlar.client.internal.level1.Compatibility;
 import dev.ashlar.client.internal.read.CommittedFile;
 import dev.ashlar.client.internal.read.Ranges;
 import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.ClientSettings;
-import dev.ashlar.client.internal.session.ClusterLevel;
 import dev.ashlar.client.internal.session.CodeCache;
 import dev.ashlar.client.internal.session.Counters;
 import dev.ashlar.client.internal.session.DirectoryCursor;
@@ -30,8 +29,6 @@ import dev.ashlar.client.internal.session.ReportedSlices;
 import dev.ashlar.client.internal.session.ServerHealth;
 import dev.ashlar.client.internal.session.SessionChannel;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.BlockKey;
-import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
@@ -41,22 +38,13 @@ import dev.ashlar.protocol.access.RevocationFeed;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.CommandChannel;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
-import dev.ashlar.protocol.message.FeatureReply;
-import dev.ashlar.protocol.message.HealthReport;
-import dev.ashlar.protocol.message.Inventory;
-import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
-import dev.ashlar.protocol.message.MonitorReply;
-import dev.ashlar.protocol.message.RecoveryRequest;
-import dev.ashlar.protocol.message.RiskPage;
-import dev.ashlar.protocol.message.ScrubReply;
 import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.rpc.LeaderFinder;
@@ -94,7 +82,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   private final ClientServices services;
   private final ClientSettings config;
   private final MasterClient masters;
-  private final Compatibility compatibility;
+  private final WriterThrottle throttle;
   private final SmallFileCommitter smallFiles;
   private final ClusterAdmin admin;
   private final RevocationFeed revocations;
@@ -113,8 +101,8 @@ public final class AshlarFileSystem implements AutoCloseable {
     this.masters = services.masters();
     this.masterFeed = new MasterFeed(masters);
     this.admin = new ClusterAdmin(services, masterFeed, credentials);
-    this.compatibility = new Compatibility(services, new WriterThrottle(services));
-    this.smallFiles = new SmallFileCommitter(services, compatibility::packWriter);
+    this.throttle = new WriterThrottle(services);
+    this.smallFiles = new SmallFileCommitter(services, () -> new PackWriter(services));
     this.revocations =
         new RevocationFeed(
             credentials,
@@ -171,17 +159,13 @@ public final class AshlarFileSystem implements AutoCloseable {
             new LeaderFinder(config.masters(), config.candidates()),
             config.masterDeadline(),
             config.masterTry(),
-            host,
-            Compatibility.queries());
-    ClusterLevel level = new ClusterLevel(masters);
+            host);
     ServerHealth readHealth = new ServerHealth(world::nanoTime);
     return new ClientServices(
         config.settings(),
         world,
         masters,
-        Compatibility.commits(masters, level),
         toServers,
-        level,
         new BufferPool(config.memoryBytes()),
         new WriteBackMemory(config.memoryBytes()),
         new MemoryBudget(config.memoryBytes()),
@@ -322,11 +306,9 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   public MasterReply.Entries readdirCommitted(long inode, String after, int limit)
       throws AshlarException {
-    return services.level().atLeast(FeatureLevel.JOURNAL)
-        ? masters.query(
-            new CommittedRequest.CommittedReadDir(new MasterRequest.ReadDir(inode, after, limit)),
-            MasterReply.Entries.class)
-        : readdir(inode, after, limit);
+    return masters.query(
+        new CommittedRequest.CommittedReadDir(new MasterRequest.ReadDir(inode, after, limit)),
+        MasterReply.Entries.class);
   }
 
   /**
@@ -389,20 +371,16 @@ public final class AshlarFileSystem implements AutoCloseable {
     FileNames.check(name);
     PutOptions put = options.at(parent, List.of(), name);
     ExtentCommand.ResumePart resume =
-        featureLevel() >= FeatureLevel.RESUMED_UPLOADS
-            ? new ExtentCommand.ResumePart(parent, name, source, services().config().uid(), fences)
-            : null;
+        new ExtentCommand.ResumePart(parent, name, source, services().config().uid(), fences);
     return stage(
         new PutOptions(put.name(), put.mode(), put.policy(), put.expectedSize(), resume), options);
   }
 
   /** Drops what an interrupted {@link #stageResumable} has written. */
   public void discardPart(long parent, String name) throws AshlarException {
-    if (featureLevel() >= FeatureLevel.RESUMED_UPLOADS) {
-      services()
-          .masters()
-          .run(new ExtentCommand.ResumePart(parent, name, "", services().config().uid(), false));
-    }
+    services()
+        .masters()
+        .run(new ExtentCommand.ResumePart(parent, name, "", services().config().uid(), false));
   }
 
   /**
@@ -458,7 +436,7 @@ public final class AshlarFileSystem implements AutoCloseable {
       throws AshlarException {
     Command.Create command =
         new Command.Create(parent, name, mode, config.uid(), config.gid(), exclusive, policy);
-    return new FileHandle(OpenMode.WRITE, compatibility.open(command));
+    return new FileHandle(OpenMode.WRITE, MutableFile.open(services, throttle, command));
   }
 
   /**
@@ -469,7 +447,8 @@ public final class AshlarFileSystem implements AutoCloseable {
     if (mode == OpenMode.READ) {
       return new FileHandle(mode, CommittedFile.open(services, inode));
     }
-    return new FileHandle(mode, compatibility.open(new Command.AcquireLease(inode)));
+    return new FileHandle(
+        mode, MutableFile.open(services, throttle, new Command.AcquireLease(inode)));
   }
 
   /**
@@ -548,7 +527,7 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** Makes a range read as zeros and frees its space. Buffered like a write; keeps the size. */
   public void punchHole(FileHandle handle, long offset, long length) throws AshlarException {
-    handle.mutable("Punching a hole").punchHole(offset, length);
+    handle.writable().punchHole(offset, length);
   }
 
   /**
@@ -558,7 +537,7 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   @Deprecated
   public void punchHoleNow(FileHandle handle, long offset, long length) throws AshlarException {
-    handle.mutable("Punching a hole").punchHoleNow(offset, length);
+    handle.writable().punchHoleNow(offset, length);
   }
 
   /**
@@ -568,7 +547,7 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   @Deprecated
   public void useReserve(FileHandle handle, boolean allowed) throws AshlarException {
-    handle.mutable("Using reserved space").useReserve(allowed);
+    handle.writable().useReserve(allowed);
   }
 
   /**
@@ -600,7 +579,7 @@ public final class AshlarFileSystem implements AutoCloseable {
       long sourceInode, long sourceOffset, FileHandle target, long targetOffset, long length)
       throws AshlarException {
     return target
-        .mutable("Cloning a range")
+        .writable()
         .cloneRange(sourceInode, sourceOffset, targetOffset, length, true)
         .attr();
   }
@@ -687,11 +666,9 @@ public final class AshlarFileSystem implements AutoCloseable {
   @Deprecated
   public OptionalLong leaseVersion(long inode) throws AshlarException {
     long version =
-        services.level().recentlyAtLeast(FeatureLevel.VERSION_LEASES)
-            ? masters
-                .query(new ExtentRequest.LeaseVersion(inode), ExtentReply.VersionLeased.class)
-                .version()
-            : -1;
+        masters
+            .query(new ExtentRequest.LeaseVersion(inode), ExtentReply.VersionLeased.class)
+            .version();
     return version < 0 ? OptionalLong.empty() : OptionalLong.of(version);
   }
 
@@ -719,7 +696,6 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   @Deprecated
   public void breakLease(long inode, String xattr, byte[] expected) throws AshlarException {
-    services.level().require(FeatureLevel.LEASE_BREAKING, "Breaking a lease");
     masters.run(new Command.BreakLease(inode, xattr, expected));
   }
 
@@ -730,18 +706,13 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   @Deprecated
   public void detach(Command.Detach command) throws AshlarException {
-    services.level().require(FeatureLevel.CONDITIONAL_DETACH, "Detaching a volume from a node");
     masters.run(command);
   }
 
   /**
-   * For the volume engine only. This method is no part of the API, and may change in any release.
-   *
-   * @param level the feature level that the commands need
-   * @param feature names them in the error if the cluster's level is lower
+   * For Ashlar's own programs. This method is no part of the API, and may change in any release.
    */
-  public CommandChannel commandChannel(int level, String feature) throws AshlarException {
-    services.level().require(level, feature);
+  public CommandChannel commandChannel() {
     return new SessionChannel(masters, config.uid(), config.gid());
   }
 
@@ -856,8 +827,8 @@ public final class AshlarFileSystem implements AutoCloseable {
     return masters.query(new MasterRequest.StatFs(), MasterReply.Space.class);
   }
 
-  Compatibility compatibility() {
-    return compatibility;
+  WriterThrottle throttle() {
+    return throttle;
   }
 
   SmallFileCommitter smallFiles() {
@@ -897,186 +868,5 @@ public final class AshlarFileSystem implements AutoCloseable {
     services.keepAlive().close();
     masters.close();
     connections.forEach(RpcClient::close);
-  }
-
-  // Administration, kept for programs that were written against 0.3.0.
-
-  /**
-   * @deprecated use {@link ClusterAdmin#status}
-   */
-  @Deprecated
-  public ClusterStatus status() throws AshlarException {
-    return admin.status();
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#health}
-   */
-  @Deprecated
-  public HealthReport health() throws AshlarException {
-    return admin.health();
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#inventory}
-   */
-  @Deprecated
-  public Inventory inventory() throws AshlarException {
-    return admin.inventory();
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#activity}
-   */
-  @Deprecated
-  public MonitorReply.Activity activity() throws AshlarException {
-    return admin.activity();
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#risk}
-   */
-  @Deprecated
-  public RiskPage risk(long[] lostDisks, RiskPage.Cursor from) throws AshlarException {
-    return admin.risk(lostDisks, from);
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#startScrub}
-   */
-  @Deprecated
-  public ScrubReply.Status startScrub() throws AshlarException {
-    return admin.startScrub();
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#scrubStatus}
-   */
-  @Deprecated
-  public ScrubReply.Status scrubStatus() throws AshlarException {
-    return admin.scrubStatus();
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#administer}
-   */
-  @Deprecated
-  public String administer(String action, List<String> arguments) throws AshlarException {
-    return admin.administer(action, arguments);
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#features}
-   */
-  @Deprecated
-  public FeatureReply.Features features() throws AshlarException {
-    return admin.features();
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#upgrade}
-   */
-  @Deprecated
-  public FeatureReply.Features upgrade(List<String> ignoredServers) throws AshlarException {
-    return admin.upgrade(ignoredServers);
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#journals}
-   */
-  @Deprecated
-  public List<JournalReply.JournalInfo> journals() throws AshlarException {
-    return admin.journals();
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#salvageJournal}
-   */
-  @Deprecated
-  public String salvageJournal(long inode) throws AshlarException {
-    return admin.salvageJournal(inode);
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#revoke}
-   */
-  @Deprecated
-  public SecurityReply.Revocation revoke(String name) throws AshlarException {
-    return admin.revoke(name);
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#revocations}
-   */
-  @Deprecated
-  public List<SecurityReply.Revocation> revocations() throws AshlarException {
-    return admin.revocations();
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#rotateKeys}
-   */
-  @Deprecated
-  public void rotateKeys() throws AshlarException {
-    admin.rotateKeys();
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#recovery}
-   */
-  @Deprecated
-  public <T extends MasterReply> T recovery(RecoveryRequest request, Class<T> reply)
-      throws AshlarException {
-    return admin.recovery(request, reply);
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#scanFiles}
-   */
-  @Deprecated
-  public MasterReply.Files scanFiles(MasterRequest.ScanFiles asked) throws AshlarException {
-    return admin.scanFiles(asked);
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#scanContent}
-   */
-  @Deprecated
-  public ExtentReply.ContentPage scanContent(ExtentRequest.ScanContent request)
-      throws AshlarException {
-    return admin.scanContent(request);
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#inspectChunk}
-   */
-  @Deprecated
-  public ExtentReply.Chunk inspectChunk(long group, long chunk) throws AshlarException {
-    return admin.inspectChunk(group, chunk);
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#reportBad}
-   */
-  @Deprecated
-  public void reportBad(BlockKey block, long disk, String reason) throws AshlarException {
-    admin.reportBad(block, disk, reason);
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#readAllToken}
-   */
-  @Deprecated
-  public BlockToken readAllToken() throws AshlarException {
-    return admin.readAllToken();
-  }
-
-  /**
-   * @deprecated use {@link ClusterAdmin#explainBlocks}
-   */
-  @Deprecated
-  public List<MasterReply.BlockFate> explainBlocks(long disk, List<MasterRequest.BlockEntry> blocks)
-      throws AshlarException {
-    return admin.explainBlocks(disk, blocks);
   }
 }

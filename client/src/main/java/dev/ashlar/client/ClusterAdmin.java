@@ -7,10 +7,7 @@ import dev.ashlar.linux.ProcFs;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.RevocationFeed;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ClientProcess;
 import dev.ashlar.protocol.internal.process.Release;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -77,8 +74,7 @@ public final class ClusterAdmin {
 
   /**
    * Returns the addresses of the present masters, which this client also learns by itself every few
-   * seconds. It waits only two seconds for a leader, and fails with UNSUPPORTED_VERSION if that is
-   * older than 0.6.0.
+   * seconds. It waits only two seconds for a leader.
    */
   public List<String> masterAddresses() throws AshlarException {
     return masterFeed.refresh();
@@ -124,19 +120,12 @@ public final class ClusterAdmin {
    */
   public Instant trustedTime() throws AshlarException {
     return Instant.ofEpochMilli(
-        services.level().recentlyAtLeast(FeatureLevel.CLOCK_RECOVERY)
-            ? masters
-                .query(new MonitorRequest.GetTrustedTime(), MonitorReply.TrustedTime.class)
-                .ms()
-            : services.world().wallMs());
+        masters.query(new MonitorRequest.GetTrustedTime(), MonitorReply.TrustedTime.class).ms());
   }
 
   /** Returns the SSDs and their capacity, which {@link AshlarFileSystem#statfs} leaves out. */
   public MonitorReply.Ssds ssds() throws AshlarException {
-    return Calls.orElse(
-        () -> masters.query(new MonitorRequest.GetSsds(), MonitorReply.Ssds.class),
-        MonitorReply.Ssds.NONE,
-        ErrorCode.UNSUPPORTED_VERSION);
+    return masters.query(new MonitorRequest.GetSsds(), MonitorReply.Ssds.class);
   }
 
   /** Like {@link AshlarFileSystem#statfs}, but for this policy if it ends in {@code @ssd}. */
@@ -165,7 +154,7 @@ public final class ClusterAdmin {
    * {@code ashlar events} lists them only with {@code --all}.
    */
   public void markSnapshotsAsRoutine() {
-    masters.markAsRoutine(services.level());
+    masters.markAsRoutine();
   }
 
   /** Sends a request about background jobs; for maintenance processes and gateways. */
@@ -228,9 +217,7 @@ public final class ClusterAdmin {
 
   /** The open fsync journals of the cluster. */
   public List<JournalReply.JournalInfo> journals() throws AshlarException {
-    return services.level().atLeast(FeatureLevel.JOURNAL)
-        ? masters.query(new JournalRequest.ListJournals(), JournalReply.Journals.class).journals()
-        : List.of();
+    return masters.query(new JournalRequest.ListJournals(), JournalReply.Journals.class).journals();
   }
 
   /**
@@ -274,7 +261,6 @@ public final class ClusterAdmin {
 
   /** Lists the credentials that the masters have seen, by name. Needs admin credentials. */
   public List<SecurityReply.SeenCredential> seenCredentials() throws AshlarException {
-    services.level().require(FeatureLevel.TENANT_GUARDS, "Listing the credentials");
     return masters
         .query(new SecurityRequest.ListCredentials(), SecurityReply.SeenCredentials.class)
         .entries();
@@ -312,18 +298,13 @@ public final class ClusterAdmin {
         stored.snapshotBytes());
   }
 
-  /** The archive of the metadata on the disks. Leaders before 0.7.0 keep none. */
+  /** The archive of the metadata on the disks. */
   public RecoveryReply.Archive archive() throws AshlarException {
-    return Calls.orElse(
-        () -> recovery(new RecoveryRequest.GetArchive(), RecoveryReply.Archive.class),
-        RecoveryReply.Archive.NONE,
-        ErrorCode.UNSUPPORTED_VERSION);
+    return recovery(new RecoveryRequest.GetArchive(), RecoveryReply.Archive.class);
   }
 
   RecoveryReply.Protection storedProtection() throws AshlarException {
-    return services.level().atLeast(FeatureLevel.PINNED_BACKUPS)
-        ? recovery(new RecoveryRequest.GetProtection(), RecoveryReply.Protection.class)
-        : RecoveryReply.Protection.NONE;
+    return recovery(new RecoveryRequest.GetProtection(), RecoveryReply.Protection.class);
   }
 
   /** The copies of the metadata on the disks, for Ashlar's own programs. */

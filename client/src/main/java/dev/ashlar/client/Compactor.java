@@ -2,9 +2,7 @@ package dev.ashlar.client;
 
 import dev.ashlar.client.internal.compact.Compaction;
 import dev.ashlar.client.internal.compact.Reencoder;
-import dev.ashlar.client.internal.level1.Compatibility;
 import dev.ashlar.protocol.AshlarException;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -20,18 +18,10 @@ public final class Compactor {
   public static final long MEMORY_BYTES = 64 << 20;
 
   private final Compaction compaction;
-  private final Compatibility compatibility;
-  private final Duration minPackAge;
 
-  /**
-   * A compactor for a cluster.
-   *
-   * @param minPackAge at feature level 1, small packs are left alone until they are this old
-   */
-  public Compactor(AshlarFileSystem files, Duration minPackAge) {
+  /** A compactor for a cluster. */
+  public Compactor(AshlarFileSystem files) {
     this.compaction = new Compaction(files.services());
-    this.compatibility = files.compatibility();
-    this.minPackAge = minPackAge;
   }
 
   /**
@@ -41,7 +31,7 @@ public final class Compactor {
    * @return the number of files and chunks that were compacted
    */
   public int round(BooleanSupplier proceed) throws AshlarException {
-    return compatibility.compact(compaction, proceed, false, minPackAge);
+    return compaction.round(proceed, false);
   }
 
   /** The number of files and chunks that all rounds have compacted, including failed rounds. */
@@ -77,7 +67,7 @@ public final class Compactor {
     // Ids may rise in steps, so they are hashed first.
     compaction.limitNarrowRoundsTo(
         id -> ((id * 0x9E3779B97F4A7C15L) >>> 32) % shares == share, useReserve);
-    return compatibility.compact(compaction, proceed, true, minPackAge);
+    return compaction.round(proceed, true);
   }
 
   /** Moves the data of files to the policy that they have got, and waits for that. */

@@ -3,13 +3,11 @@ package dev.ashlar.client;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeRequest;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 
 /**
@@ -39,7 +37,6 @@ public final class DirectoryQuotas {
    * @param maxFiles files, directories and symbolic links; 0 for no limit
    */
   public void set(long directory, long maxBytes, long maxFiles) throws AshlarException {
-    services.level().require(FeatureLevel.QUOTAS, "A quota");
     services.masters().run(new TreeCommand.SetQuota(directory, maxBytes, maxFiles));
   }
 
@@ -56,15 +53,13 @@ public final class DirectoryQuotas {
   /** All quotas that the credentials may see. */
   public List<TreeReply.Quota> list() throws AshlarException {
     List<TreeReply.Quota> all = new ArrayList<>();
-    for (long next = 0; services.level().atLeast(FeatureLevel.QUOTAS); ) {
+    long next = 0;
+    do {
       TreeReply.QuotaPage page =
           services.masters().query(new TreeRequest.ListQuotas(next), TreeReply.QuotaPage.class);
       all.addAll(page.quotas());
       next = page.next();
-      if (next == 0) {
-        break;
-      }
-    }
+    } while (next != 0);
     return all;
   }
 
@@ -72,9 +67,6 @@ public final class DirectoryQuotas {
    * For each quota, returns the usage that is charged to it but is not in the files of its tree.
    */
   public List<TreeReply.PendingUsage> pending(List<TreeReply.Quota> quotas) throws AshlarException {
-    if (!services.level().atLeast(FeatureLevel.PENDING_USAGE)) {
-      return Collections.nCopies(quotas.size(), TreeReply.PendingUsage.NONE);
-    }
     List<TreeReply.PendingUsage> all = new ArrayList<>();
     while (all.size() < quotas.size()) {
       long[] page =
@@ -98,7 +90,6 @@ public final class DirectoryQuotas {
    * credentials for one path, the tree can grow to twice a quota at most.
    */
   public void overdraw(long directory, long bytes, long files) throws AshlarException {
-    services.level().require(FeatureLevel.PENDING_USAGE, "An overdraft");
     services.masters().run(new TreeCommand.Overdraw(directory, bytes, files));
   }
 
@@ -108,10 +99,8 @@ public final class DirectoryQuotas {
    * @param current whether to wait for the queued operations of mounts with write-back
    */
   public TreeReply.TreeUsage usage(long directory, boolean current) throws AshlarException {
-    return services.level().recentlyAtLeast(FeatureLevel.QUOTAS)
-        ? services
-            .masters()
-            .query(new TreeRequest.GetTreeUsage(directory, current), TreeReply.TreeUsage.class)
-        : new TreeReply.TreeUsage(null, List.of());
+    return services
+        .masters()
+        .query(new TreeRequest.GetTreeUsage(directory, current), TreeReply.TreeUsage.class);
   }
 }

@@ -7,7 +7,6 @@ import dev.ashlar.client.internal.backup.ManifestPublisher;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.BackupManifest;
 import dev.ashlar.protocol.message.RecoveryReply;
@@ -52,7 +51,6 @@ public final class DiskBackups {
    * @param backup the id under which the source reads it
    */
   public RecoveryReply.BackupInfo store(long backup, Source source) throws IOException {
-    services.level().require(FeatureLevel.PINNED_BACKUPS, "A backup on the disks");
     try (BackupUpload upload = new BackupUpload(services);
         Deflater deflater = new Deflater(Deflater.BEST_SPEED)) {
       DeflaterOutputStream compressed = new DeflaterOutputStream(upload, deflater, BUFFER_BYTES);

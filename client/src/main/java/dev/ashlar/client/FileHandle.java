@@ -1,7 +1,6 @@
 package dev.ashlar.client;
 
 import dev.ashlar.client.internal.file.MutableFile;
-import dev.ashlar.client.internal.file.WritableFile;
 import dev.ashlar.client.internal.read.ReadableFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -53,14 +52,6 @@ public final class FileHandle implements Closeable {
   }
 
   /**
-   * Does nothing: an upload begins when a buffer is full.
-   *
-   * @deprecated use {@link #startUpload}
-   */
-  @Deprecated
-  public void uploadEarly(boolean enabled) {}
-
-  /**
    * Syncs the file and gives its lease back, like {@link AshlarFileSystem#release}. Does nothing if
    * the handle is closed already.
    */
@@ -85,15 +76,11 @@ public final class FileHandle implements Closeable {
     return file;
   }
 
-  WritableFile writable() throws AshlarException {
-    if (file instanceof WritableFile writable) {
+  MutableFile writable() throws AshlarException {
+    if (file instanceof MutableFile writable) {
       return writable;
     }
     throw new AshlarException(
         ErrorCode.PERMISSION, "file " + inode() + " is open for reading only: open it for writing");
-  }
-
-  MutableFile mutable(String feature) throws AshlarException {
-    return writable().mutable(feature);
   }
 }

@@ -79,7 +79,7 @@ public final class Guard {
 
   /** Adds that a handle still has its write lease. Fails if it has lost that lease already. */
   public Guard leased(FileHandle handle) throws AshlarException {
-    MutableFile file = handle.writable().mutable("A change under a lease");
+    MutableFile file = handle.writable();
     file.checkLease();
     return and(new Precondition.Leased(handle.inode(), file.leaseEpoch()));
   }

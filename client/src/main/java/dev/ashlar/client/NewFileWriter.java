@@ -53,7 +53,7 @@ final class NewFileWriter implements FileWriter {
     if (maxBufferedBytes == 0
         || options.resume() != null
         || options.expectedSize() > maxBufferedBytes) {
-      stream = fs.compatibility().stream(options);
+      stream = new StreamingWriter(fs.services(), options);
     } else {
       // One extra byte lets a read detect the end of the source, or that the file is too large.
       ensureCapacity(
@@ -102,8 +102,8 @@ final class NewFileWriter implements FileWriter {
     checkOpen();
     long length = Ranges.end(size(), bytes, Long.MAX_VALUE) - size();
     run(() -> {
-      if (length > 0 && !streaming().trySkip(length)) {
-        FileWriter.super.skip(length);
+      if (length > 0) {
+        streaming().skip(length);
       }
     });
   }
@@ -136,7 +136,7 @@ final class NewFileWriter implements FileWriter {
   /** Switches to streaming, if that has not happened yet. */
   private StreamingWriter streaming() throws AshlarException {
     if (stream == null) {
-      stream = fs.compatibility().stream(options);
+      stream = new StreamingWriter(fs.services(), options);
       stream.write(buffered.flip());
       buffered = ByteBuffer.allocate(0);
     }
@@ -243,7 +243,7 @@ final class NewFileWriter implements FileWriter {
         MAX_ATTEMPTS,
         SmallFileCommitter::isStagedDataLost,
         () -> {
-          try (StreamingWriter writer = fs.compatibility().stream(options)) {
+          try (StreamingWriter writer = new StreamingWriter(fs.services(), options)) {
             writer.write(content.duplicate());
             return commit(fs, writer, options.name(), timeNs, owner);
           }

@@ -9,9 +9,6 @@ import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -200,31 +197,8 @@ public final class ObjectStore {
       if (e.isMissing(bucket)) {
         return false;
       }
-      if (e.reason() == ErrorReason.NO_SUCH_INODE
-          && !services.level().atLeast(FeatureLevel.OBJECT_EVENTS)) {
-        return removeThenPrune(bucket, key, condition, Long.parseLong(e.argument()));
-      }
       throw e;
     }
-  }
-
-  /**
-   * Removes an object and prunes its parent in two steps, because level 4 refuses the combined
-   * command while a client lease exists. The parent's IMPLICIT attribute is cleared meanwhile.
-   */
-  private boolean removeThenPrune(
-      long bucket, String key, CommitFiles.Condition condition, long parent)
-      throws AshlarException {
-    mark(parent, new Command.RemoveXattr(parent, ObjectCommand.IMPLICIT));
-    boolean removed;
-    try {
-      removed = submitRemove(bucket, key, condition);
-    } finally {
-      mark(parent, new Command.SetXattr(parent, ObjectCommand.IMPLICIT, new byte[0], false, false));
-    }
-    String prefix = key.substring(0, key.lastIndexOf('/', key.length() - 2) + 1);
-    Calls.attempt(() -> prune(bucket, prefix), ErrorCode.EXISTS); // it has become an object
-    return removed;
   }
 
   /** Sets or removes the IMPLICIT attribute. Tolerates another gateway doing the same. */

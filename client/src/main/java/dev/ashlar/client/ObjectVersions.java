@@ -2,7 +2,6 @@ package dev.ashlar.client;
 
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
@@ -22,7 +21,6 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The versions, locks and lifecycle of objects. Get this object from {@link ObjectStore#versions}.
- * Below feature level 5, each object has only the version "null", and the setters fail.
  * Thread-safe.
  */
 public final class ObjectVersions {
@@ -51,7 +49,7 @@ public final class ObjectVersions {
   }
 
   private <T extends MasterReply> T submit(Command command, Class<T> reply) throws AshlarException {
-    return sender != null && services.level().recentlyAtLeast(FeatureLevel.TENANT_GUARDS)
+    return sender != null
         ? services.masters().submitForKey(sender.key, sender.bucket, command, reply)
         : services.masters().submit(command, reply);
   }
@@ -66,15 +64,9 @@ public final class ObjectVersions {
             MasterReply.Done.class);
   }
 
-  /** Fails with INVALID if keys with limits may not lock for so long. It binds from level 6. */
+  /** Fails with INVALID if keys with limits may not lock for so long. */
   public void checkLimitedTerm(long termMs) throws AshlarException {
-    if (services.level().recentlyAtLeast(FeatureLevel.TENANT_GUARDS)) {
-      services.masters().confirm(new SecurityRequest.CheckLimitedLockTerm(termMs));
-    }
-  }
-
-  private boolean isSupported() throws AshlarException {
-    return services.level().recentlyAtLeast(FeatureLevel.OBJECT_VERSIONS);
+    services.masters().confirm(new SecurityRequest.CheckLimitedLockTerm(termMs));
   }
 
   /** See {@link ObjectRequest.ResolveObject}. */
@@ -93,30 +85,9 @@ public final class ObjectVersions {
 
   private ObjectReply.ResolvedObject resolve(ObjectRequest.Find find, String version)
       throws AshlarException {
-    if (requireSupportFor(version)) {
-      return services
-          .masters()
-          .query(new ObjectRequest.ResolveObject(find, version), ObjectReply.ResolvedObject.class);
-    }
-    return new ObjectReply.ResolvedObject(
-        services.masters().query(find, ObjectReply.Found.class), BucketSettings.NONE, 0);
-  }
-
-  /** Returns whether the cluster has versions, and fails if this one needs them. */
-  private boolean requireSupportFor(String version) throws AshlarException {
-    if (!version.isEmpty() && !version.equals(ObjectVersion.NULL)) {
-      requireSupport();
-    }
-    return isSupported();
-  }
-
-  /** Fails unless the cluster's feature level has versions and locks. */
-  public void requireSupport() throws AshlarException {
-    if (!isSupported()) {
-      services
-          .level()
-          .require(FeatureLevel.OBJECT_VERSIONS, "Versioning, object lock or a lifecycle rule");
-    }
+    return services
+        .masters()
+        .query(new ObjectRequest.ResolveObject(find, version), ObjectReply.ResolvedObject.class);
   }
 
   /**
@@ -128,14 +99,12 @@ public final class ObjectVersions {
   public List<ObjectReply.Item> list(
       long bucket, String prefix, String delimiter, String after, long afterId, int limit)
       throws AshlarException {
-    return isSupported()
-        ? store.list(
-            (from, wanted) ->
-                new ObjectRequest.ListVersions(
-                    new ObjectRequest.ListObjects(bucket, prefix, delimiter, from, wanted)),
-            after + '\0' + ObjectVersion.format(afterId),
-            limit)
-        : store.list(bucket, prefix, delimiter, after, limit);
+    return store.list(
+        (from, wanted) ->
+            new ObjectRequest.ListVersions(
+                new ObjectRequest.ListObjects(bucket, prefix, delimiter, from, wanted)),
+        after + '\0' + ObjectVersion.format(afterId),
+        limit);
   }
 
   /**
@@ -147,14 +116,7 @@ public final class ObjectVersions {
   public ObjectReply.Deleted delete(
       long bucket, String key, String version, @Nullable Attr expected, boolean bypassGovernance)
       throws AshlarException {
-    if (requireSupportFor(version)) {
-      return delete(bucket, key, version, expected, false, bypassGovernance);
-    }
-
-    if (!store.remove(bucket, key, expected) && expected != null) {
-      throw new AshlarException(ErrorCode.NOT_FOUND, key + ": no such object");
-    }
-    return new ObjectReply.Deleted(version, false);
+    return delete(bucket, key, version, expected, false, bypassGovernance);
   }
 
   /**
@@ -191,17 +153,15 @@ public final class ObjectVersions {
   }
 
   public ObjectReply.Lifecycle lifecycle(long bucket) throws AshlarException {
-    return isSupported()
-        ? services
-            .masters()
-            .query(new ObjectRequest.GetLifecycle(bucket), ObjectReply.Lifecycle.class)
-        : new ObjectReply.Lifecycle(bucket, "", 0, new byte[0]);
+    return services
+        .masters()
+        .query(new ObjectRequest.GetLifecycle(bucket), ObjectReply.Lifecycle.class);
   }
 
   /** Lists the buckets with lifecycle rules, below any root. */
   public List<ObjectReply.Lifecycle> lifecycles() throws AshlarException {
     List<ObjectReply.Lifecycle> all = new ArrayList<>();
-    for (boolean more = isSupported(); more; ) {
+    for (boolean more = true; more; ) {
       ObjectRequest next =
           new ObjectRequest.ListLifecycles(all.isEmpty() ? 0 : all.getLast().bucket());
       more = all.addAll(services.masters().query(next, ObjectReply.Lifecycles.class).buckets());
@@ -222,11 +182,10 @@ public final class ObjectVersions {
 
   /** Whether all servers of the cluster require encrypted disks. */
   public boolean isEncrypted() throws AshlarException {
-    return isSupported()
-        && services
-            .masters()
-            .query(new ObjectRequest.GetEncryption(), ObjectReply.Encryption.class)
-            .required();
+    return services
+        .masters()
+        .query(new ObjectRequest.GetEncryption(), ObjectReply.Encryption.class)
+        .required();
   }
 
   public void setVersioning(long bucket, boolean enabled) throws AshlarException {
@@ -239,14 +198,11 @@ public final class ObjectVersions {
     setBucketLock(bucket, retention, false);
   }
 
-  /** If {@code limited}, the masters' --max-limited-lock cuts each retention, from level 6. */
+  /** If {@code limited}, the masters' --max-limited-lock cuts each retention. */
   public void setBucketLock(long bucket, BucketSettings.DefaultRetention retention, boolean limited)
       throws AshlarException {
     var lock = new ObjectCommand.SetBucketLock(bucket, retention);
-    run(
-        limited && services.level().recentlyAtLeast(FeatureLevel.TENANT_GUARDS)
-            ? new ObjectCommand.SetLimitedBucketLock(lock)
-            : lock);
+    run(limited ? new ObjectCommand.SetLimitedBucketLock(lock) : lock);
   }
 
   /** Fails with the reason OBJECT_LOCKED if this would shorten a retention or change its mode. */
@@ -280,7 +236,7 @@ public final class ObjectVersions {
         .submit(new ObjectCommand.MoveVersion(inode, directory), ObjectReply.Placed.class);
   }
 
-  /** The buckets with object lock at or below a directory. It needs feature level 6. */
+  /** The buckets with object lock at or below a directory. */
   public List<ObjectReply.LockBucket> lockBuckets(long directory) throws AshlarException {
     List<ObjectReply.LockBucket> all = new ArrayList<>();
     for (boolean more = true; more; ) {
@@ -292,7 +248,6 @@ public final class ObjectVersions {
   }
 
   private void run(ObjectCommand command) throws AshlarException {
-    requireSupport();
     var _ = submit(command, MasterReply.Done.class);
   }
 }

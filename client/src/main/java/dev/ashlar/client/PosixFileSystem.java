@@ -12,7 +12,6 @@ import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.Calls;
@@ -76,7 +75,7 @@ public final class PosixFileSystem implements Closeable {
             lease,
             holds,
             fs.smallFiles(),
-            fs.compatibility().throttle(),
+            fs.throttle(),
             caller != null && caller.isRestricted());
     this.queries = new NodeQueries(services);
     // The permission checks for a uid cannot be predicted.
@@ -218,10 +217,7 @@ public final class PosixFileSystem implements Closeable {
    * request for attributes that this object has just returned.
    */
   public long allocatedBytes(Attr attr) throws AshlarException {
-    if (attr.type() != FileType.FILE
-        || attr.size() == 0
-        || writeBack.peek(attr.inode()) != null
-        || !services.level().recentlyAtLeast(FeatureLevel.NODE_QUERIES)) {
+    if (attr.type() != FileType.FILE || attr.size() == 0 || writeBack.peek(attr.inode()) != null) {
       return attr.size();
     }
     long pending = files.pendingBytes(attr.inode()); // first, because a commit may end meanwhile
@@ -357,7 +353,6 @@ public final class PosixFileSystem implements Closeable {
   public void renameWithWhiteout(
       long parent, String name, long newParent, String newName, boolean noReplace, Owner owner)
       throws AshlarException {
-    services.level().require(FeatureLevel.WHITEOUTS, "Renaming with a whiteout");
     Command.Rename rename = new Command.Rename(parent, name, newParent, newName, noReplace, false);
     remove(
         new PosixCommand.RenameWithWhiteout(rename, owner.uid(), owner.gid()),
@@ -429,7 +424,6 @@ public final class PosixFileSystem implements Closeable {
    * it is closed, unless {@link #link} has named it. Needs feature level 4.
    */
   public OpenFile createUnnamed(long directory, int mode, Owner owner) throws AshlarException {
-    services.level().require(FeatureLevel.UNNAMED_FILES, "Creating a file without a name");
     writeBack.order(false);
     return createHeld(node(directory, "", mode, owner), false);
   }

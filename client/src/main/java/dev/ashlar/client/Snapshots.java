@@ -6,7 +6,6 @@ import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.Calls;
@@ -62,8 +61,7 @@ public final class Snapshots {
     this.services = services;
   }
 
-  private MasterClient masters() throws AshlarException {
-    services.level().require(FeatureLevel.SNAPSHOTS, "A directory snapshot");
+  private MasterClient masters() {
     return services.masters();
   }
 
@@ -93,16 +91,11 @@ public final class Snapshots {
     TreeReply.SnapshotPage created =
         lock.isZero()
             ? masters().submit(command, TreeReply.SnapshotPage.class)
-            : mastersWithLocks()
+            : masters()
                 .submit(
                     new TreeCommand.CreateLockedSnapshot(command, millis(lock), ClockReading.NONE),
                     TreeReply.SnapshotPage.class);
     return created.snapshots().getFirst();
-  }
-
-  private MasterClient mastersWithLocks() throws AshlarException {
-    services.level().require(FeatureLevel.SNAPSHOT_LOCKS, "Locking or holding a snapshot");
-    return services.masters();
   }
 
   /** Converts to milliseconds. An overflow saturates, so that the masters refuse the term. */
@@ -115,14 +108,13 @@ public final class Snapshots {
    * SNAPSHOT_LOCKED if its lock would be shortened. Locks and holds need feature level 5.
    */
   public void lock(long directory, String name, Duration term) throws AshlarException {
-    mastersWithLocks()
-        .run(new TreeCommand.LockSnapshot(directory, name, millis(term), ClockReading.NONE));
+    masters().run(new TreeCommand.LockSnapshot(directory, name, millis(term), ClockReading.NONE));
   }
 
   /** Fails unless the cluster allows these credentials a lock of this term. Zero always passes. */
   public void checkLockTerm(Duration term) throws AshlarException {
     if (!term.isZero()) {
-      mastersWithLocks().confirm(new SecurityRequest.CheckLockTerm(millis(term)));
+      masters().confirm(new SecurityRequest.CheckLockTerm(millis(term)));
     }
   }
 
@@ -132,13 +124,13 @@ public final class Snapshots {
    * @param note the holder's own text of up to 512 bytes; repeating the call replaces it
    */
   public void hold(long directory, String name, String holder, String note) throws AshlarException {
-    mastersWithLocks().run(new TreeCommand.HoldSnapshot(directory, name, holder, note));
+    masters().run(new TreeCommand.HoldSnapshot(directory, name, holder, note));
   }
 
   /** Ends a hold. Returns false if there is no such hold or snapshot. */
   public boolean release(long directory, String name, String holder) throws AshlarException {
     var command = new TreeCommand.ReleaseSnapshot(directory, name, holder);
-    return Calls.attempt(() -> mastersWithLocks().run(command), ErrorCode.NOT_FOUND);
+    return Calls.attempt(() -> masters().run(command), ErrorCode.NOT_FOUND);
   }
 
   /**
@@ -148,14 +140,12 @@ public final class Snapshots {
   public Hold holdWhileOpen(long directory, String name) throws AshlarException {
     ClientLease lease = new ClientLease(services, Duration.ZERO);
     try {
-      if (services.level().atLeast(FeatureLevel.SNAPSHOT_LOCKS)) {
-        lease.call(epoch ->
-            services
-                .masters()
-                .submit(
-                    new TreeCommand.HoldSnapshotForSend(directory, name, epoch),
-                    MasterReply.Done.class));
-      }
+      lease.call(epoch ->
+          services
+              .masters()
+              .submit(
+                  new TreeCommand.HoldSnapshotForSend(directory, name, epoch),
+                  MasterReply.Done.class));
     } catch (AshlarException e) {
       lease.close();
       if (e.code() != ErrorCode.PERMISSION) {
@@ -218,9 +208,7 @@ public final class Snapshots {
 
   /** The copies in which nothing acts by itself. Below feature level 6 there are none. */
   public TreeReply.Copies copies() throws AshlarException {
-    return services.level().recentlyAtLeast(FeatureLevel.BUCKET_HISTORY)
-        ? services.masters().query(new TreeRequest.ListCopies(), TreeReply.Copies.class)
-        : new TreeReply.Copies(List.of());
+    return services.masters().query(new TreeRequest.ListCopies(), TreeReply.Copies.class);
   }
 
   private TreeCommand.CreateSnapshot current(long directory, String name) {
@@ -232,9 +220,7 @@ public final class Snapshots {
       throws AshlarException {
     List<TreeReply.Protection> all = new ArrayList<>();
     byte[] cursor = {};
-    for (boolean more = services.level().atLeast(FeatureLevel.SNAPSHOT_LOCKS);
-        more;
-        more = cursor.length > 0) {
+    for (boolean more = true; more; more = cursor.length > 0) {
       TreeReply.ProtectionPage page =
           services
               .masters()
@@ -269,18 +255,14 @@ public final class Snapshots {
    * @param volume empty for the directory itself, or the name of a volume in it
    */
   public List<ReplicaState> replicas(long directory, String volume) throws AshlarException {
-    return services.level().current() < FeatureLevel.REPLICA_ROLES
-        ? List.of()
-        : masters()
-            .query(new TreeRequest.ListReplicas(directory, volume), TreeReply.Replicas.class)
-            .sides();
+    return masters()
+        .query(new TreeRequest.ListReplicas(directory, volume), TreeReply.Replicas.class)
+        .sides();
   }
 
   /** The replication jobs that cover several directories and volumes. */
   public List<SiteJob> siteJobs() throws AshlarException {
-    return services.level().current() < FeatureLevel.REPLICA_ROLES
-        ? List.of()
-        : masters().query(new TreeRequest.ListSiteJobs(), TreeReply.SiteJobs.class).jobs();
+    return masters().query(new TreeRequest.ListSiteJobs(), TreeReply.SiteJobs.class).jobs();
   }
 
   /** The snapshots of one directory, or of all for 0. The oldest comes first. */
@@ -314,7 +296,8 @@ public final class Snapshots {
    */
   public List<TreeReply.SafetySnapshot> safetySnapshots(long directory) throws AshlarException {
     List<TreeReply.SafetySnapshot> all = new ArrayList<>();
-    for (long next = 0; services.level().recentlyAtLeast(FeatureLevel.SAFETY_SNAPSHOTS); ) {
+    long next = 0;
+    do {
       TreeReply.SafetySnapshots page =
           masters()
               .query(
@@ -322,10 +305,7 @@ public final class Snapshots {
                   TreeReply.SafetySnapshots.class);
       all.addAll(page.snapshots());
       next = page.next();
-      if (next == 0) {
-        break;
-      }
-    }
+    } while (next != 0);
     return List.copyOf(all);
   }
 
@@ -340,7 +320,6 @@ public final class Snapshots {
    */
   public Snapshot createSafetySnapshot(
       long directory, String prefix, long deletedEntries, long lostBytes) throws AshlarException {
-    services.level().require(FeatureLevel.SAFETY_SNAPSHOTS, "A safety snapshot");
     List<String> taken = new ArrayList<>();
     while (true) {
       String name = SnapshotNames.unused(prefix, services.world().wallMs(), taken);
@@ -403,16 +382,7 @@ public final class Snapshots {
 
   /** Replaces all settings of a schedule. A retention or a lock needs feature level 5. */
   public void configure(TreeCommand.ConfigureSchedule s) throws AshlarException {
-    int level = services.level().current();
-    if (level < FeatureLevel.SCHEDULE_RETENTION
-        && s.retain().equals(Retention.NONE.toString())
-        && s.lockMs() == 0) {
-      schedule(new TreeCommand.SetSchedule(s.directory(), s.volume(), s.everyMs(), s.keep()));
-    } else {
-      FeatureLevel.require(
-          level, FeatureLevel.SCHEDULE_RETENTION, "A schedule with a retention or a lock");
-      masters().run(s);
-    }
+    masters().run(s);
   }
 
   /** The schedules of directories and volumes; none below feature level 4. */
@@ -442,15 +412,14 @@ public final class Snapshots {
   }
 
   private TreeReply.Schedules listSchedules() throws AshlarException {
-    return services.level().recentlyAtLeast(FeatureLevel.SNAPSHOTS)
-        ? services.masters().query(new TreeRequest.ListSchedules(), TreeReply.Schedules.class)
-        : new TreeReply.Schedules(List.of());
+    return services.masters().query(new TreeRequest.ListSchedules(), TreeReply.Schedules.class);
   }
 
   /** The quotas and schedules in a tree of a snapshot; none below feature level 5. */
   public List<TreeReply.FrozenSettings> settings(long frozen) throws AshlarException {
     List<TreeReply.FrozenSettings> all = new ArrayList<>();
-    for (long next = 0; services.level().atLeast(FeatureLevel.FROZEN_SETTINGS); ) {
+    long next = 0;
+    do {
       TreeReply.FrozenSettingsPage page =
           masters()
               .query(
@@ -458,16 +427,12 @@ public final class Snapshots {
                   TreeReply.FrozenSettingsPage.class);
       all.addAll(page.settings());
       next = page.next();
-      if (next == 0) {
-        break;
-      }
-    }
+    } while (next != 0);
     return all;
   }
 
   /** Gives a directory the schedule that one in a snapshot had. EXISTS if it has one already. */
   public void restoreSchedule(long directory, long frozen) throws AshlarException {
-    services.level().require(FeatureLevel.FROZEN_SETTINGS, "Restoring a schedule");
     masters().run(new TreeCommand.RestoreSchedule(directory, frozen));
   }
 
@@ -512,16 +477,13 @@ public final class Snapshots {
 
   /** One page of the files that share data with one in a snapshot. */
   public TreeReply.Clones clones(TreeRequest.FindClones request) throws AshlarException {
-    services.level().require(FeatureLevel.CLONE_STREAMS, "Finding clones");
     return masters().query(request, TreeReply.Clones.class);
   }
 
   /** The attributes that a file has in the newest snapshot above it, if it is in that one. */
   public Optional<Attr> newestFrozen(long inode) throws AshlarException {
     var query = new TreeRequest.GetFrozenAttr(inode);
-    return services.level().recentlyAtLeast(FeatureLevel.SNAPSHOTS)
-        ? Optional.ofNullable(
-            Calls.orNull(() -> services.masters().attr(query), ErrorCode.NOT_FOUND))
-        : Optional.empty();
+    return Optional.ofNullable(
+        Calls.orNull(() -> services.masters().attr(query), ErrorCode.NOT_FOUND));
   }
 }

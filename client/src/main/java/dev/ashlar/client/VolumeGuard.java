@@ -117,7 +117,7 @@ public final class VolumeGuard {
 
   private void checkFile(long directory, String name, Attr file, Scope scope)
       throws AshlarException {
-    if (file.type() != FileType.FILE || !fs.services().level().hasExtents()) {
+    if (file.type() != FileType.FILE) {
       return;
     }
     String path = VolumeFiles.DIRECTORY + "/" + name;

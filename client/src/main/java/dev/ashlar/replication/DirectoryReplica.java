@@ -6,7 +6,6 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
@@ -87,8 +86,8 @@ public record DirectoryReplica(
   }
 
   @Override
-  public @Nullable Protector protector() throws AshlarException {
-    return fs.featureLevel() < FeatureLevel.SNAPSHOT_LOCKS ? null : new Protections();
+  public Protector protector() {
+    return new Protections();
   }
 
   private final class Protections implements Protector {

@@ -2,7 +2,6 @@ package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import dev.ashlar.replication.internal.QuotaLimits;
@@ -33,7 +32,7 @@ final class Overdraft implements AutoCloseable {
     this.resumes = resumes;
     this.fs = fs;
     this.directory = directory;
-    before = fs.featureLevel() < FeatureLevel.PENDING_USAGE ? Map.of() : uses(fs, directory);
+    before = uses(fs, directory);
   }
 
   /** Allows an unlimited overdraft, because a restore only clones data. */

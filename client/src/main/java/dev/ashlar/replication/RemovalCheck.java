@@ -4,7 +4,6 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
@@ -38,25 +37,19 @@ final class RemovalCheck {
   /** The directories that cannot be removed, with the reason for each. */
   private final Map<Long, String> obstacles = new LinkedHashMap<>();
 
-  private final boolean guarded;
-
   RemovalCheck(AshlarFileSystem fs) throws AshlarException {
     this.fs = fs;
     Credentials credentials = fs.credentials();
     identity = credentials == null ? null : credentials.identity();
-    int level = fs.featureLevel();
-    guarded = level >= FeatureLevel.GUARDS;
-    if (level >= FeatureLevel.SNAPSHOTS) {
-      for (TreeReply.Snapshot snapshot : fs.snapshots().list(0)) {
-        obstacles.putIfAbsent(
-            snapshot.directory(),
-            snapshot.path()
-                + " would be removed, but has the snapshot '"
-                + snapshot.name()
-                + "': remove its snapshots first");
-      }
+    for (TreeReply.Snapshot snapshot : fs.snapshots().list(0)) {
+      obstacles.putIfAbsent(
+          snapshot.directory(),
+          snapshot.path()
+              + " would be removed, but has the snapshot '"
+              + snapshot.name()
+              + "': remove its snapshots first");
     }
-    if (guarded && identity != null && identity.role() != IdentityRole.ADMIN) {
+    if (identity != null && identity.role() != IdentityRole.ADMIN) {
       for (TreeReply.Quota quota : fs.quotas().list()) {
         obstacles.putIfAbsent(
             quota.directory(),
@@ -65,7 +58,7 @@ final class RemovalCheck {
                 + ", which has a quota: have an admin remove that first, with 'ashlar quota rm'");
       }
     }
-    if (guarded && uid() != 0) {
+    if (uid() != 0) {
       for (TreeReply.Schedule schedule : fs.snapshots().schedules()) {
         obstacles.putIfAbsent(
             schedule.directory(),
@@ -116,7 +109,7 @@ final class RemovalCheck {
   /** Checks one directory. Limited credentials need a walk: policies and modes have no index. */
   private void requireDirectory(String path, Attr attr) throws AshlarException {
     requireNoObstacle(attr.inode());
-    if (guarded && !attr.policy().isEmpty() && uid() != 0 && uid() != attr.uid()) {
+    if (!attr.policy().isEmpty() && uid() != 0 && uid() != attr.uid()) {
       throw new AshlarException(
           ErrorCode.NOT_EMPTY,
           "This would remove "

@@ -48,10 +48,8 @@ public interface Replica {
     Instant trustedTime() throws IOException;
   }
 
-  /** Null if this side has neither locks nor holds, as below feature level 5. */
-  default @Nullable Protector protector() throws IOException {
-    return null;
-  }
+  /** The locks and holds of this side. */
+  Protector protector();
 
   /** Finds a snapshot by its name. */
   default Point named(String name) throws IOException {

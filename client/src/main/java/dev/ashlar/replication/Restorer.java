@@ -6,7 +6,6 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
@@ -18,7 +17,6 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
-import dev.ashlar.replication.internal.ObjectLocks;
 import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.replication.internal.Subtrees;
 import dev.ashlar.replication.internal.TreeLock;
@@ -119,11 +117,6 @@ public final class Restorer {
           String.join("/", path) + " is not in the snapshot " + snapshot.name());
     }
     List<MasterReply.Entry> live = follow(fs, snapshot.directory(), path);
-    if (live.size() == path.size()) {
-      requireLockSupport(
-          fs, whole, path.isEmpty() ? snapshot.directory() : live.getLast().attr().inode());
-    }
-
     if (path.isEmpty()) {
       new RemovalCheck(fs).requirePart(snapshot.directory(), snapshot.root(), skipped);
     } else if (live.size() == path.size() && live.getLast().attr().isDirectory()) {
@@ -178,17 +171,6 @@ public final class Restorer {
       notices.accept(
           "It returns to the last complete round; " + safety.name() + " keeps the previous state");
       restorer.restoreAll(safety);
-    }
-  }
-
-  /** Refuses before the first change, because the masters would refuse half way. */
-  static void requireLockSupport(AshlarFileSystem fs, String path, long inode)
-      throws AshlarException {
-    if (new ObjectLocks(fs).concern(inode)) {
-      FeatureLevel.require(
-          fs.featureLevel(),
-          FeatureLevel.BUCKET_HISTORY,
-          path + " may have locked S3 objects. Changing it");
     }
   }
 

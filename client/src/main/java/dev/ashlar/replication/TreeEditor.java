@@ -10,7 +10,6 @@ import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.Policy;
@@ -121,7 +120,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     trash = new Trash(fs, root, snapshot);
     attributes = new MetadataWriter(fs, mode);
     slot = SnapshotIds.slot(frozen);
-    boolean keepsHistory = mode == Mode.RESTORE && fs.featureLevel() >= FeatureLevel.BUCKET_HISTORY;
+    boolean keepsHistory = mode == Mode.RESTORE;
     versions =
         new VersionEditor(
             fs, root, keepsHistory ? new BucketPaths(fs, frozen) : null, !mode.isLocal());

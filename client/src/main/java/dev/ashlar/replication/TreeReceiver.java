@@ -4,7 +4,6 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
@@ -101,12 +100,10 @@ public final class TreeReceiver implements Replica.Receiver {
       throw new AshlarException(
           ErrorCode.INVALID, "This is the stream of a volume: use 'ashlar volume receive'");
     }
-    FeatureLevel.require(fs.featureLevel(), FeatureLevel.SNAPSHOTS, "Receiving a snapshot");
     List<String> missing = NewDirectories.upTo(fs, path).paths();
     TreeReceiver receiver = null;
     try {
       receiver = new TreeReceiver(fs, world, path, header, notices, missing);
-      Restorer.requireLockSupport(fs, path, receiver.directory);
       receiver.prepare(force);
       return receiver;
     } catch (IOException | RuntimeException e) {

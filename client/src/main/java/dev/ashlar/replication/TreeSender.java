@@ -5,7 +5,6 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
@@ -188,7 +187,7 @@ final class TreeSender implements AutoCloseable {
   }
 
   private void findClones(long from, long to) throws AshlarException {
-    if (sink.acceptsClones() && fs.featureLevel() >= FeatureLevel.CLONE_STREAMS) {
+    if (sink.acceptsClones()) {
       clones = new CloneIndex(fs, from, to);
     }
   }

@@ -5,7 +5,6 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
@@ -61,7 +60,7 @@ final class VersionEditor {
     this.history = history;
     this.followsSource = followsSource;
     locks = new ObjectLocks(fs);
-    mayHaveLocks = fs.featureLevel() >= FeatureLevel.BUCKET_HISTORY && locks.concern(root);
+    mayHaveLocks = locks.concern(root);
   }
 
   boolean mayHaveLocks() {
@@ -228,7 +227,7 @@ final class VersionEditor {
       if (history == null && !locks.isLocked(file.getKey())) {
         fs.unlink(file.getValue().directory(), file.getValue().name());
         vacated.add(file.getValue());
-      } else if (history == null && fs.featureLevel() >= FeatureLevel.REPLICA_ROLES) {
+      } else if (history == null) {
         // It may be newer than the current version, which must keep its id.
         fs.setxattr(file.getValue().directory(), BucketXattrs.MERGED, new byte[0], false, false);
       }

@@ -20,7 +20,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,8 +39,6 @@ final class FakeChunkServer implements AutoCloseable {
     OFTEN_BUSY,
     /** Requests are accepted but not answered, as by a paused process. */
     STALL,
-    /** Like {@link #STALL}, but only for reads of missing blocks. */
-    STALL_GONE,
     /** Every read returns one flipped bit. */
     CORRUPT,
     /** Writes succeed, but sealing fails. */
@@ -72,7 +69,6 @@ final class FakeChunkServer implements AutoCloseable {
   private @Nullable RpcServer server;
   private final int port;
   private int writes;
-  final AtomicInteger refusedBatches = new AtomicInteger();
   private int reads;
   private long bytesRead;
   private int refusals;
@@ -198,17 +194,9 @@ final class FakeChunkServer implements AutoCloseable {
         }
         case ChunkRequest.SealBlock s -> request.reply(seal(s));
         case ChunkRequest.ReadBlock r -> {
-          if (fault == Fault.STALL_GONE && !blocks.containsKey(r.block())) {
-            stalled.add(request);
-            return;
-          }
           read(r, request);
         }
         case ChunkRequest.StatBlock s -> request.reply(stat(s));
-        case ChunkRequest.ReadBlocks _ -> { // as release 0.3.0 does
-          refusedBatches.incrementAndGet();
-          throw new AshlarException(ErrorCode.UNSUPPORTED_VERSION, "unknown message");
-        }
         default ->
             throw new AshlarException(ErrorCode.INVALID, "not in this test: " + request.message());
       }

@@ -61,13 +61,6 @@ public final class FakeCluster implements AutoCloseable {
     }
   }
 
-  /** A cluster of the first release, whose files consist of fixed chunks. */
-  static FakeCluster withoutExtents(int serverCount, Policy policy) throws AshlarException {
-    FakeCluster cluster = new FakeCluster(serverCount, policy);
-    cluster.state.predateExtents();
-    return cluster;
-  }
-
   private void handle(int self, RpcRequest request) {
     request.payload().release();
     MasterRequest message = (MasterRequest) request.message();

@@ -42,7 +42,6 @@ final class FakeMasterState {
   private static final class Chunk {
     long id;
     long version;
-    long base;
     long stored;
     long valid;
     long group;
@@ -55,9 +54,6 @@ final class FakeMasterState {
   private static final class File {
     Attr attr = new Attr(0, FileType.FILE, 0, 0, 0, 0, 0, 0, 0, 0, 0, "");
     long epoch;
-    @Nullable File pack;
-    long sliceOffset;
-    long sliceLength;
     final TreeMap<Integer, Chunk> chunks = new TreeMap<>();
     final TreeMap<Integer, Chunk> staged = new TreeMap<>();
     final RangeMap<Piece> extents = new RangeMap<>();
@@ -83,7 +79,6 @@ final class FakeMasterState {
   private long nextEpoch = 1;
   private int nextServer;
   private int largestCommit;
-  private boolean extents = true;
 
   volatile int supportedLevel = FeatureLevel.LATEST;
   private IntFunction<Long> placed = index -> -1L;
@@ -95,11 +90,6 @@ final class FakeMasterState {
     this.policy = policy;
   }
 
-  /** Makes this a master of the first release, which knows neither feature levels nor extents. */
-  synchronized void predateExtents() {
-    extents = false;
-  }
-
   synchronized MasterReply answer(MasterRequest request) throws AshlarException {
     counts.merge(request.getClass().getSimpleName(), 1, Integer::sum);
     return switch (request) {
@@ -109,30 +99,17 @@ final class FakeMasterState {
       case MasterRequest.Resolve r ->
           new MasterReply.Resolved(
               named(r.path().substring(1)).attr, Attr.ROOT, r.path().substring(1));
-      case FeatureRequest.GetFeatures _ when extents ->
+      case FeatureRequest.GetFeatures _ ->
           new FeatureReply.Features(supportedLevel, supportedLevel, false, 0);
-      case ExtentRequest.GetExtents g when extents -> extents(file(g.inode()));
-      case ExtentRequest.OpenExtents o when extents -> extents(named(o.path().substring(1)));
-      case ExtentRequest.Renew r when extents -> alive(r.epochs());
-      case MasterRequest.GetLayout g -> layout(g);
-      case MasterRequest.Open o ->
-          layout(
-              new MasterRequest.GetLayout(
-                  named(o.path().substring(1)).attr.inode(), 0, o.count(), o.client()));
-      case MasterRequest.ListPacks l -> packs(l.after());
-      case MasterRequest.GetPack g ->
-          new MasterReply.PackFiles(
-              packed(file(g.inode())).stream()
-                  .map(f -> new MasterReply.PackFile(f.attr.inode(), f.sliceOffset, f.sliceLength))
-                  .toList());
-      case MasterRequest.KeepAlive k -> alive(k.epochs());
+      case ExtentRequest.GetExtents g -> extents(file(g.inode()));
+      case ExtentRequest.OpenExtents o -> extents(named(o.path().substring(1)));
+      case ExtentRequest.Renew r -> alive(r.epochs());
       case MasterRequest.ReportBad r -> {
         reports.add(r);
         yield new MasterReply.Done();
       }
       default ->
-          throw new AshlarException(
-              ErrorCode.UNSUPPORTED_VERSION, "unknown before feature levels: " + request);
+          throw new AshlarException(ErrorCode.UNSUPPORTED_VERSION, "not in this test: " + request);
     };
   }
 
@@ -193,22 +170,12 @@ final class FakeMasterState {
         yield acquire(named(c.name()));
       }
       case Command.AcquireLease a -> acquire(file(a.inode()));
-      case Command.Allocate a -> {
-        File file = leased(a.inode(), a.epoch());
-        List<ChunkPlace> places = new ArrayList<>();
-        for (int i = a.first(); i < a.first() + a.count(); i++) {
-          places.add(allocate(file, i, a.fresh(), a.avoidGroups().length > 0));
-        }
-        yield new MasterReply.Allocated(places);
-      }
       case ExtentCommand.AllocateChunks a -> {
         File file = leased(a.inode(), a.epoch());
         Arrays.stream(a.discardSlots()).forEach(file.staged::remove);
         yield new MasterReply.Allocated(allocate(file, a.allocation()));
       }
       case CommitFiles c -> commitFiles(c);
-      case Command.Commit c -> commit(c);
-      case Command.CommitPack c -> commitPack(c);
       case Command.ReleaseLease r -> {
         File file = leased(r.inode(), r.epoch());
         file.epoch = 0;
@@ -233,7 +200,7 @@ final class FakeMasterState {
     files.put(file.attr.inode(), file);
     List<ChunkPlace> places = new ArrayList<>();
     for (int i = 0; i < chunks; i++) {
-      places.add(allocate(file, i, false, false));
+      places.add(allocate(file, i, false));
     }
     return new MasterReply.Opened(file.attr, file.epoch, places);
   }
@@ -246,33 +213,21 @@ final class FakeMasterState {
     return new MasterReply.Opened(file.attr, file.epoch, List.of());
   }
 
-  private ChunkPlace allocate(File file, int index, boolean fresh, boolean elsewhere)
-      throws AshlarException {
+  private ChunkPlace allocate(File file, int index, boolean elsewhere) throws AshlarException {
     Policy p = Policy.parse(file.attr.policy());
-    Chunk committed = file.chunks.get(index);
     Chunk chunk = new Chunk();
     chunk.policy = p.toString();
-    if (committed != null && !fresh) {
-      chunk.id = committed.id;
-      chunk.version = committed.version + 1;
-      chunk.base = committed.version;
-      chunk.stored = committed.stored;
-      chunk.valid = committed.valid;
-      chunk.group = committed.group;
-      chunk.servers = committed.servers;
-    } else {
-      chunk.id = nextChunk++;
-      chunk.version = 1;
-      List<Integer> on = new ArrayList<>();
-      if (elsewhere) {
-        nextServer++;
-      }
-      for (int i = 0; i < p.width(); i++) {
-        on.add((nextServer + i) % servers.size());
-      }
-      chunk.group = nextServer + 1L;
-      chunk.servers = on;
+    chunk.id = nextChunk++;
+    chunk.version = 1;
+    List<Integer> on = new ArrayList<>();
+    if (elsewhere) {
+      nextServer++;
     }
+    for (int i = 0; i < p.width(); i++) {
+      on.add((nextServer + i) % servers.size());
+    }
+    chunk.group = nextServer + 1L;
+    chunk.servers = on;
     file.staged.put(index, chunk);
     return place(index, chunk, placed.apply(index), file.epoch);
   }
@@ -293,7 +248,7 @@ final class FakeMasterState {
         index,
         chunk.id,
         chunk.version,
-        chunk.base,
+        0,
         chunk.stored,
         chunk.valid,
         chunk.group,
@@ -306,7 +261,7 @@ final class FakeMasterState {
   private List<ChunkPlace> allocate(File file, ExtentCommand.Allocation a) throws AshlarException {
     List<ChunkPlace> places = new ArrayList<>();
     for (int i = 0; i < a.count(); i++) {
-      places.add(allocate(file, a.firstSlot() + i, true, a.avoidGroups().length > 0));
+      places.add(allocate(file, a.firstSlot() + i, a.avoidGroups().length > 0));
     }
     return places;
   }
@@ -387,84 +342,6 @@ final class FakeMasterState {
         file.attr, file.attr.version(), listed, chunks, Long.MAX_VALUE, FeatureLevel.LATEST);
   }
 
-  private MasterReply commit(Command.Commit c) throws AshlarException {
-    File file = leased(c.inode(), c.epoch());
-    commitChunks(file, c.chunks());
-    Attr a = file.attr;
-    int links = a.links();
-    if (c.link().parent() != 0) {
-      if (!c.link().replace() && names.containsKey(c.link().name())) {
-        throw new AshlarException(ErrorCode.EXISTS, c.link().name() + " exists");
-      }
-      names.put(c.link().name(), a.inode());
-      links = 1;
-    }
-    file.attr = changed(a, links, c.size(), c.modifiedNs());
-    if (c.release()) {
-      file.epoch = 0;
-      file.staged.clear();
-    }
-    return new MasterReply.AttrReply(file.attr);
-  }
-
-  private MasterReply commitPack(Command.CommitPack c) throws AshlarException {
-    File pack = c.inode() == 0 ? new File() : leased(c.inode(), c.epoch());
-    if (c.inode() != 0) {
-      commitChunks(pack, c.chunks());
-      pack.epoch = 0;
-      pack.staged.clear();
-      pack.attr = changed(pack.attr, 0, c.chunks().getFirst().length(), 1);
-    }
-    List<MasterReply.PackedOutcome> outcomes = new ArrayList<>();
-    for (Command.PackedFile f : c.files()) {
-      if (names.containsKey(f.link().name()) && !f.link().replace()) {
-        outcomes.add(
-            new MasterReply.PackedOutcome(
-                null, new ErrorReply(ErrorCode.EXISTS, f.link().name() + " exists")));
-        continue;
-      }
-      File file = file(stage(f.policy(), 0).attr().inode());
-      file.epoch = 0;
-      file.attr = changed(file.attr, 1, f.length(), f.modifiedNs());
-      if (f.length() > 0) {
-        file.pack = pack;
-        file.sliceOffset = f.offset();
-        file.sliceLength = f.length();
-      }
-      names.put(f.link().name(), file.attr.inode());
-      outcomes.add(new MasterReply.PackedOutcome(file.attr, null));
-    }
-    for (Command.PackedMove m : c.moves()) {
-      File file = file(m.inode());
-      check(
-          file.pack == file(m.from()) && file.sliceOffset == m.fromOffset(),
-          "the file is not at the source of the move");
-      file.pack = pack;
-      file.sliceOffset = m.offset();
-    }
-    return new MasterReply.Packed(outcomes, c.next() ? stage(pack.attr.policy(), 1) : null);
-  }
-
-  private List<File> packed(File pack) {
-    return files.values().stream().filter(f -> f.pack == pack).toList();
-  }
-
-  /** Lists packs in pages of two. */
-  private MasterReply.Packs packs(long after) {
-    List<MasterReply.Pack> packs = new ArrayList<>();
-    for (File pack : files.tailMap(after, false).values()) {
-      List<File> in = packed(pack);
-      if (!in.isEmpty()) {
-        if (packs.size() == 2) {
-          return new MasterReply.Packs(packs, true);
-        }
-        long live = in.stream().mapToLong(f -> f.sliceLength).sum();
-        packs.add(new MasterReply.Pack(pack.attr, in.size(), live));
-      }
-    }
-    return new MasterReply.Packs(packs, false);
-  }
-
   private static Attr changed(Attr a, int links, long size, long modifiedNs) {
     return new Attr(
         a.inode(),
@@ -517,13 +394,6 @@ final class FakeMasterState {
       staged.valid = done.length();
       staged.present = mask;
       staged.roots = done.roots();
-      staged.base = 0;
-      if (!extents) {
-        file.chunks.put(done.index(), staged);
-      }
-      if (done.index() == 0) {
-        file.pack = null;
-      }
     }
   }
 
@@ -534,29 +404,8 @@ final class FakeMasterState {
     file.chunks.keySet().removeIf(index -> index * chunkBytes >= t.size());
     file.chunks.forEach(
         (index, chunk) -> chunk.valid = Math.min(chunk.valid, t.size() - index * chunkBytes));
-    file.sliceLength = Math.min(file.sliceLength, t.size());
     file.attr = changed(file.attr, file.attr.links(), t.size(), t.modifiedNs());
     return new MasterReply.AttrReply(file.attr);
-  }
-
-  private MasterReply layout(MasterRequest.GetLayout g) throws AshlarException {
-    File file = file(g.inode());
-    List<ChunkPlace> places = new ArrayList<>();
-    file.chunks
-        .subMap(g.first(), g.first() + g.count())
-        .forEach((index, chunk) -> places.add(place(index, chunk, chunk.present, 0)));
-    File pack = file.pack;
-    Chunk packed = pack == null ? null : pack.chunks.get(0);
-    return new MasterReply.Layout(
-        file.attr,
-        places,
-        pack == null || packed == null
-            ? null
-            : new MasterReply.Slice(
-                pack.attr,
-                place(0, packed, packed.present, 0),
-                file.sliceOffset,
-                file.sliceLength));
   }
 
   private File file(long inode) throws AshlarException {

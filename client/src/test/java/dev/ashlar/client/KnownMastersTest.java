@@ -2,6 +2,7 @@ package dev.ashlar.client;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Terminal;
@@ -9,6 +10,7 @@ import dev.ashlar.cli.internal.KnownMasters;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import java.nio.channels.Channels;
 import java.nio.file.Files;
@@ -86,14 +88,14 @@ class KnownMastersTest {
   }
 
   @Test
-  void olderLeaderGetsNoRequestThatItWouldLog() throws Exception {
+  void clusterBeforeThePreviousReleaseGetsNoCommand() throws Exception {
     try (FakeCluster cluster = new FakeCluster(1, Policy.parse("mirror-1"), 1);
         AshlarFileSystem fs = AshlarFileSystem.connect(cluster.config(), null)) {
-      cluster.state.supportedLevel = 5;
-      assertEquals(
-          5, fs.featureLevel()); // connects, which may take longer than the next call waits
-      AshlarException refusal = assertThrows(AshlarException.class, fs.admin()::masterAddresses);
+      cluster.state.supportedLevel = FeatureLevel.PREVIOUS - 1;
+      AshlarException refusal = assertThrows(AshlarException.class, () -> fs.unlink(1, "a"));
       assertEquals(ErrorCode.UNSUPPORTED_VERSION, refusal.code());
+      assertTrue(refusal.getMessage().contains("on all masters"), refusal::getMessage);
+      assertEquals(0, cluster.state.count("Submit"));
     }
   }
 }

@@ -41,7 +41,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the packing of small files into shared chunks. */
@@ -56,20 +55,11 @@ class PackTest {
 
   /** Files from many threads read back intact, however they were packed. */
   @ParameterizedTest
-  @CsvSource({
-    "rs-3-2-16k,true",
-    "rs-6-3,true",
-    "mirror-2-16k,false",
-    "rs-2-1-16k-64k,true",
-    "rs-2-1-16k-64k,false"
-  })
-  void concurrentlyPutFilesAreReadBack(String policy, boolean extents) throws Exception {
+  @ValueSource(strings = {"rs-3-2-16k", "rs-6-3", "mirror-2-16k", "rs-2-1-16k-64k"})
+  void concurrentlyPutFilesAreReadBack(String policy) throws Exception {
     long seed = Seed.value();
     Policy p = Policy.parse(policy);
-    try (FakeCluster cluster =
-            extents
-                ? new FakeCluster(p.width() + 1, p)
-                : FakeCluster.withoutExtents(p.width() + 1, p);
+    try (FakeCluster cluster = new FakeCluster(p.width() + 1, p);
         AshlarFileSystem fs = connect(cluster, 2)) {
       Map<String, byte[]> contents = new ConcurrentHashMap<>();
       runInParallel(
@@ -102,21 +92,6 @@ class PackTest {
     }
   }
 
-  @Test
-  void emptyFileBeforeOneOfSeveralChunksIsStoredAtLevel1() throws Exception {
-    Policy policy = Policy.parse("mirror-2-16k-64k");
-    try (FakeCluster cluster = FakeCluster.withoutExtents(policy.width(), policy);
-        AshlarFileSystem fs = connect(cluster, 2)) {
-      byte[] content = FakeCluster.bytes(1, 100_000);
-      FileBatch batch = new FileBatch(fs, Attr.ROOT, 0644);
-      batch.add("empty", new byte[0]);
-      batch.add("large", content);
-      var _ = batch.commit();
-      assertEquals(0, fs.lookup(Attr.ROOT, "empty").size());
-      assertArrayEquals(content, FakeCluster.get(fs, fs.lookup(Attr.ROOT, "large").inode()));
-    }
-  }
-
   private interface Task {
     void run(int number) throws Exception;
   }
@@ -142,58 +117,6 @@ class PackTest {
     assertTrue(failures.isEmpty(), () -> failures.toString());
   }
 
-  /** Appending copies a file out of its pack. Truncating or extending it does not. */
-  @Test
-  void packedFilesCanBeChanged() throws Exception {
-    try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
-        AshlarFileSystem fs = connect(cluster, 1)) {
-      byte[] content = FakeCluster.bytes(1, 30_000);
-      long inode = FakeCluster.put(fs, "f", content).inode();
-      assertEquals(1, cluster.state.count("CommitPack"));
-      fs.truncate(inode, 20_000);
-      assertArrayEquals(Arrays.copyOf(content, 20_000), FakeCluster.get(fs, inode));
-      fs.truncate(inode, 25_000);
-      byte[] expected = Arrays.copyOf(Arrays.copyOf(content, 20_000), 25_000);
-      assertArrayEquals(expected, FakeCluster.get(fs, inode));
-      assertArrayEquals(
-          Arrays.copyOfRange(expected, 19_000, 21_000), FakeCluster.get(fs, inode, 19_000, 2_000));
-
-      FileHandle handle = fs.open(inode, OpenMode.APPEND);
-      byte[] more = FakeCluster.bytes(2, 5_000);
-      fs.append(handle, ByteBuffer.wrap(more));
-      fs.release(handle);
-      byte[] all = Arrays.copyOf(expected, 30_000);
-      System.arraycopy(more, 0, all, 25_000, 5_000);
-      assertArrayEquals(all, FakeCluster.get(fs, inode));
-      assertEquals(0b11111, cluster.state.present(inode, 0), "it has a chunk of its own now");
-
-      fs.truncate(inode, POLICY.chunkBytes() + 10);
-      FileHandle appender = fs.open(inode, OpenMode.APPEND);
-      fs.append(appender, ByteBuffer.wrap(more));
-      fs.release(appender);
-      assertArrayEquals(more, FakeCluster.get(fs, inode, POLICY.chunkBytes() + 10, more.length));
-      assertArrayEquals(all, FakeCluster.get(fs, inode, 0, all.length));
-    }
-  }
-
-  /** A file keeps its packed prefix and stores later bytes in its own chunks. */
-  @Test
-  void packedFileCanGrowIntoChunks() throws Exception {
-    try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
-        AshlarFileSystem fs = connect(cluster, 1)) {
-      byte[] content = FakeCluster.bytes(1, 10_000);
-      long inode = FakeCluster.put(fs, "f", content).inode();
-      fs.truncate(inode, POLICY.chunkBytes());
-      FileHandle handle = fs.open(inode, OpenMode.APPEND);
-      byte[] more = FakeCluster.bytes(2, 5_000);
-      fs.append(handle, ByteBuffer.wrap(more));
-      fs.release(handle);
-      byte[] expected = Arrays.copyOf(content, (int) POLICY.chunkBytes() + more.length);
-      System.arraycopy(more, 0, expected, (int) POLICY.chunkBytes(), more.length);
-      assertArrayEquals(expected, FakeCluster.get(fs, inode));
-    }
-  }
-
   @Test
   void eachFileSucceedsOrFailsIndependently() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
@@ -207,75 +130,6 @@ class PackTest {
       assertEquals(10, fs.lookup(Attr.ROOT, "there").size());
       assertEquals(20, FakeCluster.put(fs, "there", new byte[20]).size());
     }
-  }
-
-  /** A lost pack blocks neither its batch nor later packs. */
-  @Test
-  void lostPackDoesNotBlockRepackingOfOthers() throws Exception {
-    try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
-        AshlarFileSystem fs = connect(cluster, 1)) {
-      long lost = putSparse(fs, "lost", "mirror-2-16k");
-      cluster.servers.forEach(s -> s.keys().forEach(s::drop));
-      long sameBatch = putSparse(fs, "beside", "mirror-2-16k");
-      long after = putSparse(fs, "after", "rs-3-2-16k");
-      int before = cluster.state.count("CommitPack");
-
-      Compactor repacker = new Compactor(fs, Duration.ZERO);
-      AshlarException e = assertThrows(AshlarException.class, () -> repacker.round(() -> true));
-      assertEquals(ErrorCode.DATA_LOST, e.code());
-      assertEquals(2, cluster.state.count("CommitPack") - before);
-      for (long inode : new long[] {sameBatch, after}) {
-        assertArrayEquals(
-            Arrays.copyOf(FakeCluster.bytes(1, 10_000), 1000), FakeCluster.get(fs, inode));
-      }
-      assertThrows(AshlarException.class, () -> FakeCluster.get(fs, lost));
-    }
-  }
-
-  /** There may be more packs than fit into memory. */
-  @Test
-  void packsAreCopiedWhileOthersAreStillBeingListed() throws Exception {
-    try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
-        AshlarFileSystem fs = connect(cluster, 1)) {
-      for (int i = 0; i < 100; i++) {
-        putSparse(fs, "f" + i, "mirror-2-16k-16k"); // sixteen of these fill a new pack
-      }
-      int before = cluster.state.count("CommitPack");
-      AtomicInteger copied = new AtomicInteger();
-      cluster.masterFault =
-          request -> {
-            if (request instanceof MasterRequest.ListPacks) {
-              copied.set(cluster.state.count("CommitPack") - before);
-            }
-            return null;
-          };
-      assertEquals(100, new Compactor(fs, Duration.ZERO).round(() -> true));
-      assertTrue(copied.get() > 0, "copying must start before the last page is listed");
-    }
-  }
-
-  /** Two stripes must fit into memory, and here they take 18 MiB. */
-  @Test
-  void packsOfLargeCellsAreRepackedToo() throws Exception {
-    try (FakeCluster cluster = FakeCluster.withoutExtents(9, POLICY);
-        AshlarFileSystem fs = connect(cluster, 1);
-        AshlarFileSystem repacking =
-            AshlarFileSystem.connect(cluster.config().withMemoryBytes(Compactor.MEMORY_BYTES))) {
-      long inode = putSparse(fs, "f", "rs-6-3-1024k");
-      assertEquals(1, new Compactor(repacking, Duration.ZERO).round(() -> true));
-      assertArrayEquals(
-          Arrays.copyOf(FakeCluster.bytes(1, 10_000), 1000), FakeCluster.get(fs, inode));
-    }
-  }
-
-  /** Puts a file into its own pack, and truncates it so that most of the pack is dead. */
-  private static long putSparse(AshlarFileSystem fs, String name, String policy)
-      throws AshlarException {
-    byte[] content = FakeCluster.bytes(1, 10_000);
-    long inode =
-        FakeCluster.put(fs, name, content, StageOptions.DEFAULT.withPolicy(policy)).inode();
-    var _ = fs.truncate(inode, 1000);
-    return inode;
   }
 
   /** A pack is written again if it loses its disks or its lease before the commit. */

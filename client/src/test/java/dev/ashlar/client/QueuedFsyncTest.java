@@ -73,7 +73,7 @@ class QueuedFsyncTest {
                 cluster.config(), world, holdingFirstCommit(masters), servers);
         FileHandle file = fs.create(Attr.ROOT, "f", 0644, true, "");
         FileHandle other = fs.create(Attr.ROOT, "other", 0644, true, "")) {
-      MutableFile mutable = file.mutable("fsync");
+      MutableFile mutable = file.writable();
       fs.write(file, 0, ByteBuffer.wrap(DATA));
       FutureTask<Attr> first = new FutureTask<>(mutable::fsync);
       Thread.ofVirtual().start(first);

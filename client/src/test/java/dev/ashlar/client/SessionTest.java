@@ -12,6 +12,7 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.Role;
@@ -139,7 +140,11 @@ class SessionTest {
     try (FakeCluster cluster = new FakeCluster(3, POLICY);
         AshlarFileSystem fs =
             AshlarFileSystem.connect(cluster.config().withMasterDeadline(Duration.ofMillis(300)))) {
-      cluster.masterFault = _ -> new AshlarException(ErrorCode.TIMEOUT, "no answer");
+      cluster.masterFault =
+          request ->
+              request instanceof FeatureRequest.GetFeatures
+                  ? null
+                  : new AshlarException(ErrorCode.TIMEOUT, "no answer");
       AshlarException query = assertThrows(AshlarException.class, fs::statfs);
       assertFalse(query.getMessage().contains("happened"), query.getMessage());
       AshlarException change =

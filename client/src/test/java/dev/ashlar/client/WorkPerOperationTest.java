@@ -195,18 +195,4 @@ class WorkPerOperationTest {
       ResourceLeakDetector.setLevel(level);
     }
   }
-
-  @Test
-  void aServerThatRefusesBatchesIsAskedOnce() throws Exception {
-    byte[] content = FakeCluster.bytes(1, LARGE);
-    Attr attr = FakeCluster.put(fs, "f", content, StageOptions.DEFAULT.withExpectedSize(LARGE));
-    try (FileReader reader = fs.reader(attr.inode())) {
-      for (int i = 0; i < 5; i++) {
-        ByteBuffer[] targets = {ByteBuffer.allocate(100), ByteBuffer.allocate(100)};
-        reader.read(new long[] {0, POLICY.stripeBytes()}, targets);
-        assertEquals(ByteBuffer.wrap(content, POLICY.stripeBytes(), 100), targets[1].flip());
-      }
-    }
-    assertEquals(1, cluster.servers.stream().mapToInt(server -> server.refusedBatches.get()).sum());
-  }
 }

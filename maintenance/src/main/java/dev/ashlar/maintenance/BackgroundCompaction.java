@@ -20,9 +20,6 @@ import org.slf4j.LoggerFactory;
 final class BackgroundCompaction implements Job {
   private static final Logger LOG = LoggerFactory.getLogger(BackgroundCompaction.class);
 
-  /** Small level-1 packs are left alone for this many rounds, as more may follow. */
-  private static final int SETTLED_AFTER = 5;
-
   /** After a round without work, one round is skipped for each multiple of this that it took. */
   private static final Duration SEARCH_PER_ROUND = Duration.ofMillis(500);
 
@@ -46,7 +43,7 @@ final class BackgroundCompaction implements Job {
     this.requests = requests;
     this.proceed = proceed;
     this.interval = interval;
-    compactor = new Compactor(files, interval.multipliedBy(SETTLED_AFTER));
+    compactor = new Compactor(files);
     nextRoundNs = System.nanoTime() + interval.toNanos();
   }
 

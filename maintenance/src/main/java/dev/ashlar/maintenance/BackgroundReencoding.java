@@ -52,7 +52,7 @@ final class BackgroundReencoding implements Job {
   BackgroundReencoding(AshlarFileSystem files, Supplier<Assignment> assignments) {
     this.assignments = assignments;
     admin = files.admin();
-    compactors = Stream.generate(() -> new Compactor(files, Duration.ZERO)).limit(THREADS).toList();
+    compactors = Stream.generate(() -> new Compactor(files)).limit(THREADS).toList();
   }
 
   @Override

@@ -5,7 +5,6 @@ import dev.ashlar.client.Guard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
@@ -222,7 +221,7 @@ public final class ScheduledSnapshots implements Job {
       }
     }
     try {
-      if (snapshots.size() > 1 && files.featureLevel() >= FeatureLevel.VOLUME_STORES) {
+      if (snapshots.size() > 1) {
         Guard guard = files.guard();
         for (VolumeName snapshot : snapshots) {
           guard = sameVolume(guard, Objects.requireNonNull(byVolume.get(snapshot.volume())));

@@ -30,9 +30,6 @@ public final class Worker implements AutoCloseable {
   private static final Duration CHECK_IN_INTERVAL = Duration.ofSeconds(1);
   private static final Duration RETRY = Duration.ofSeconds(1);
 
-  /** A leader of release 0.4.0 runs the jobs itself, and logs each check-in as an error. */
-  private static final Duration OLD_LEADER_RETRY = Duration.ofSeconds(30);
-
   private static final Duration MASTER_DEADLINE = Duration.ofSeconds(10);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
   private static final long CHECK_IN_MEMORY_BYTES = 16 << 20;
@@ -116,9 +113,6 @@ public final class Worker implements AutoCloseable {
       }
     } catch (AshlarException e) {
       LOG.debug("Cannot check in with the leader, will retry: {}", e.toString());
-      if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
-        Thread.sleep(OLD_LEADER_RETRY);
-      }
     } catch (RuntimeException | VirtualMachineError | LinkageError e) {
       var _ =
           closed

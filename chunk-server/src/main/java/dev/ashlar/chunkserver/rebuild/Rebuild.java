@@ -51,14 +51,12 @@ public final class Rebuild {
   /**
    * What the rebuilds of a server have in common.
    *
-   * @param partialSums whether all other servers can send them
    * @param rangeBytes the size of each read from a source, a multiple of the slice size
    * @param bad receives the sources that are damaged or missing from their recorded location
    */
   public record Server(
       String address,
       Peers peers,
-      boolean partialSums,
       int rangeBytes,
       BatchSize batchSize,
       Consumer<BadBlock> bad,
@@ -140,7 +138,7 @@ public final class Rebuild {
 
   private void decode(BlockOutput out) throws AshlarException {
     try {
-      decode(inputs(server.partialSums()), out);
+      decode(inputs(true), out);
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.RETRY) {
         throw e;

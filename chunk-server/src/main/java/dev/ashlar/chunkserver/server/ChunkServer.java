@@ -479,7 +479,6 @@ public final class ChunkServer implements AutoCloseable {
   private void handleOrders(MasterReply.Orders orders) {
     long before = disks.cluster();
     disks.join(orders.cluster());
-    disks.setFeatureLevel(orders.featureLevel());
     knownMasters = orders.masters();
     rebuilding = orders.rebuilding();
     boolean formatted = disks.format(reportedBlank, orders.held());

@@ -6,7 +6,6 @@ import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import dev.ashlar.protocol.message.BlankDisk;
@@ -87,10 +86,6 @@ final class DiskSet implements AutoCloseable {
 
   private volatile long cluster;
 
-  /** The feature level of the cluster; 0 until a leader has answered. */
-  private volatile int level;
-
-  private boolean warned; // heartbeat thread only
   private volatile boolean closed;
 
   /** Opens one directory, formatting or recovering it as needed. */
@@ -447,23 +442,6 @@ final class DiskSet implements AutoCloseable {
     }
   }
 
-  int featureLevel() {
-    return level;
-  }
-
-  /** Records the feature level of the cluster. SSDs stay out of service while it is too low. */
-  void setFeatureLevel(int next) {
-    level = next;
-    if (next < FeatureLevel.DEVICE_CLASSES
-        && !warned
-        && disks.stream().anyMatch(ServedDisk::isSsd)) {
-      warned = true;
-      LOG.warn(
-          "{}: the SSDs are not used. --ssd needs feature level 5: update every server, then run 'ashlar upgrade'",
-          server);
-    }
-  }
-
   /** The id of this server's cluster, 0 while unknown. */
   long cluster() {
     return cluster;
@@ -485,7 +463,7 @@ final class DiskSet implements AutoCloseable {
     for (ServedDisk d : disks) {
       reports.removeIf(r -> r.disk() == d.id());
       if (!d.isForeign()) {
-        DiskReport r = d.report(level);
+        DiskReport r = d.report();
         // A disk counts as failed only if it cannot be opened again.
         reports.add(r.state() == DiskState.FAILED ? d.report(DiskState.OPENING, r.error()) : r);
       }

@@ -12,7 +12,6 @@ import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
@@ -165,14 +164,7 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
 
   private Rebuild.Server server() {
     return new Rebuild.Server(
-        ownAddress.get(),
-        peers,
-        disks.featureLevel() >= FeatureLevel.PARTIAL_SUMS,
-        limits.rangeBytes(),
-        batchSize,
-        hints,
-        this::pause,
-        world);
+        ownAddress.get(), peers, limits.rangeBytes(), batchSize, hints, this::pause, world);
   }
 
   private void damaged(BadBlock block) {

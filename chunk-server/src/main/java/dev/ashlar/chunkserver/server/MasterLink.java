@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.chunkserver.scrub.ParityRepair.Leader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import dev.ashlar.protocol.message.MasterReply;
@@ -58,7 +59,6 @@ final class MasterLink implements AutoCloseable, Leader {
 
   private volatile String leader = "";
   private volatile boolean connected;
-  private volatile boolean leaderTooOld;
 
   /**
    * @param heartbeat builds the message from a batch of the outbox
@@ -135,10 +135,10 @@ final class MasterLink implements AutoCloseable, Leader {
                 : request ->
                     messageOf(master, client.call(world, master, request, HEARTBEAT_TIMEOUT));
         MasterReply.Orders o = candidate.call(sent, MasterReply.Orders.class);
+        FeatureLevel.requireSupported(o.featureLevel());
         finder.answered(o.masters());
         if (!master.equals(leader)) {
           LOG.info("{} connected to the leader at {}", server, master);
-          leaderTooOld = false;
         }
         leader = master;
         boolean more = outbox.acknowledge(batch);
@@ -193,21 +193,9 @@ final class MasterLink implements AutoCloseable, Leader {
     return messageOf(master, client.call(world, master, request, REPORT_TIMEOUT));
   }
 
-  /** Sends a message to the leader without waiting. It may be lost, or unknown to an old leader. */
+  /** Sends a message to the leader without waiting. It may be lost. */
   void post(MasterRequest message) {
-    if (leaderTooOld) {
-      return; // it would log every message
-    }
-    var _ =
-        client
-            .send(leader, message, null, HEARTBEAT_TIMEOUT)
-            .whenComplete((reply, failure) -> {
-              if (reply != null) {
-                reply.close();
-              }
-              leaderTooOld =
-                  failure instanceof AshlarException e && e.code() == ErrorCode.UNSUPPORTED_VERSION;
-            });
+    var _ = client.send(leader, message, null, HEARTBEAT_TIMEOUT).thenAccept(RpcReply::close);
   }
 
   private static MasterReply messageOf(String master, RpcReply reply) throws AshlarException {

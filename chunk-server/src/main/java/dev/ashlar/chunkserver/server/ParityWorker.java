@@ -5,7 +5,6 @@ import dev.ashlar.chunkserver.scrub.ParityScrub;
 import dev.ashlar.chunkserver.scrub.ScrubSettings;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import java.time.Duration;
@@ -60,7 +59,7 @@ final class ParityWorker {
       return Math.clamp(scrub.nextMs() - clockMs.getAsLong(), 0, POLL_MS);
     } catch (AshlarException e) {
       LOG.debug("The parity scrub of {} is paused: {}", disk.path(), e.getMessage());
-      return e.code() == ErrorCode.UNSUPPORTED_VERSION ? LONG_RETRY_MS : POLL_MS;
+      return POLL_MS;
     } catch (RuntimeException | VirtualMachineError | LinkageError e) {
       LOG.error("The parity scrub of {} failed, will retry", disk.path(), e);
       return LONG_RETRY_MS;

@@ -7,7 +7,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.RecoveryNotes;
 import dev.ashlar.protocol.message.BackupManifest;
 import dev.ashlar.protocol.message.MasterRequest.DiskHistory;
@@ -180,14 +179,6 @@ final class ServedDisk {
 
   boolean isSsd() {
     return dir.ssd();
-  }
-
-  /** Older masters would register an SSD as a hard disk, but they ignore a disk that is opening. */
-  DiskReport report(int featureLevel) {
-    DiskReport r = report();
-    return dir.ssd() && featureLevel < FeatureLevel.DEVICE_CLASSES && r.state() != DiskState.FAILED
-        ? withState(r, DiskState.OPENING, "is an SSD, and waits for feature level 5")
-        : r;
   }
 
   DiskReport report() {

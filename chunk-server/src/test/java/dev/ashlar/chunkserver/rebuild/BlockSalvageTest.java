@@ -140,7 +140,6 @@ class BlockSalvageTest implements Peers {
         new Rebuild.Server(
             "here:1",
             this,
-            false,
             1 << 20,
             new BatchSize(Duration.ofSeconds(1)),
             _ -> {},

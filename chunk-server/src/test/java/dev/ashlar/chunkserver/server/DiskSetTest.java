@@ -44,19 +44,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 class DiskSetTest {
   @Test
-  void ssdIsOfferedOnlyToMastersThatKnowItsClass(@TempDir Path dir) throws IOException {
-    List<DiskDir> dirs = List.of(new DiskDir(dir, 0, true));
-    try (DiskSet disks =
-        DiskSet.open("s", dirs, _ -> null, (d, _) -> store(d), RealWorld.INSTANCE)) {
-      disks.setFeatureLevel(4);
-      assertEquals(DiskState.OPENING, disks.reports().getFirst().state());
-      disks.setFeatureLevel(5);
-      assertEquals(DiskState.UP, disks.reports().getFirst().state());
-      assertTrue(disks.reports().getFirst().ssd());
-    }
-  }
-
-  @Test
   @Timeout(120)
   void diskWithADamagedLargeIndexIsOpenedAgain(@TempDir Path dir) throws IOException {
     DiskDir disk = new DiskDir(dir, 0);

@@ -57,10 +57,9 @@ class RebuildTrafficTest {
   private volatile Function<Message, ErrorCode> fault = _ -> null;
 
   @ParameterizedTest
-  @CsvSource({"rs-4-2, 6, 2", "rs-6-3, 6, 2", "rs-4-2, 5, 3"})
-  void eachOtherHostSendsOneBlock(String policy, int featureLevel, int blocks) throws Exception {
+  @CsvSource({"rs-4-2, 2", "rs-6-3, 2"})
+  void eachOtherHostSendsOneBlock(String policy, int blocks) throws Exception {
     try (ServerFixture f = new ServerFixture(dir)) {
-      f.master.featureLevel = featureLevel;
       List<ChunkServer> hosts = start(f);
       long rebuilt = 0;
       for (int id = 1; id <= CHUNKS; id++) {
@@ -154,13 +153,15 @@ class RebuildTrafficTest {
     AtomicReference<BlockKey> silent = new AtomicReference<>();
     fault =
         message ->
-            message instanceof ChunkRequest.ReadBlock read
-                    && (silent.compareAndSet(null, read.block())
-                        || silent.get().equals(read.block()))
-                ? ErrorCode.TIMEOUT
-                : null;
+            switch (message) {
+              case ChunkRequest.SumBlocks _ -> ErrorCode.RETRY;
+              case ChunkRequest.ReadBlock read
+                  when silent.compareAndSet(null, read.block())
+                      || silent.get().equals(read.block()) ->
+                  ErrorCode.TIMEOUT;
+              default -> null;
+            };
     try (ServerFixture f = new ServerFixture(dir)) {
-      f.master.featureLevel = 5;
       var _ = rebuild(f, start(f), 1, Policy.parse("rs-4-2"), _ -> {});
       List<BlockKey> verified =
           sent.stream()

@@ -7,7 +7,6 @@ import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.Diagnoses;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.ClusterAdmin;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.health.ClusterName;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.MasterReply;
@@ -40,8 +39,6 @@ final class ClusterNameCommand extends DescribedCommand {
       throw new UsageException(ClusterName.fault(operands.getFirst()));
     }
     try (Connection connection = Connection.open(in)) {
-      FeatureLevel.require(
-          connection.fs().featureLevel(), FeatureLevel.CLUSTER_NAME, "Naming the cluster");
       ClusterAdmin admin = connection.fs().admin();
       if (operands.isEmpty()) {
         String name = Diagnoses.fetch(admin).cluster();

@@ -4,10 +4,8 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -67,13 +65,8 @@ record FileLayout(
       @Nullable String disk,
       boolean replacement) {}
 
-  /** Reads the current layout. Returns null if the masters are too old to report extents. */
-  static @Nullable FileLayout read(AshlarFileSystem fs, Attr file) throws AshlarException {
-    ExtentReply.Usage usage =
-        Calls.orNull(() -> fs.usage(file.inode()).usage(), ErrorCode.UNSUPPORTED_VERSION);
-    if (usage == null) {
-      return null;
-    }
+  static FileLayout read(AshlarFileSystem fs, Attr file) throws AshlarException {
+    ExtentReply.Usage usage = fs.usage(file.inode()).usage();
     Map<Long, ExtentReply.Chunk> found = new LinkedHashMap<>();
     Map<Long, Long> used = new HashMap<>();
     for (long offset = 0; offset < file.size() && found.size() <= MAX_CHUNKS; ) {

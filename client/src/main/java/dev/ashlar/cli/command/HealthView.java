@@ -133,7 +133,7 @@ record HealthView(
           Protection.fetch(fs),
           acknowledged(fs));
     } catch (AshlarException e) {
-      return e.code() == ErrorCode.UNSUPPORTED_VERSION ? ofOlderLeader(fs) : failed(e);
+      return failed(e);
     }
   }
 
@@ -169,23 +169,6 @@ record HealthView(
     } catch (AshlarException e) {
       return List.of(); // the verdict matters more
     }
-  }
-
-  private static HealthView ofOlderLeader(AshlarFileSystem fs) {
-    ClusterStatus.Redundancy data;
-    try {
-      data = fs.admin().status().redundancy();
-    } catch (AshlarException e) {
-      return noLeader(Program.explain(e));
-    }
-    long unreadable = data.lost() + data.away();
-    return of(
-        new HealthReason(
-            HealthCode.HEALTH_UNSUPPORTED.name(),
-            unreadable > 0 ? HealthReason.Severity.ERROR : HealthReason.Severity.WARN,
-            "The leader's version has no health checks; it counts %s degraded and %s unreadable chunks"
-                .formatted(data.degraded(), unreadable),
-            "Upgrade the masters"));
   }
 
   /** The verdict when the leader could not be asked. */

@@ -10,9 +10,6 @@ import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.internal.ListedTarget;
 import dev.ashlar.cli.internal.TargetArguments;
 import dev.ashlar.cli.remote.Connection;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.DeliveryFailure;
 import dev.ashlar.protocol.internal.NotifyTarget;
 import dev.ashlar.protocol.internal.text.ShellWords;
@@ -76,27 +73,11 @@ final class NotifyCommand extends CompoundCommand {
               .map(TargetStatus::target)
               .anyMatch(
                   old -> old.kind() == wanted.kind() && old.address().equals(wanted.address()));
-      // Defaults neither change a stored target nor need a newer feature level.
-      boolean configures =
-          TargetArguments.hasSettings(in)
-              || (!exists
-                  && (wanted.kind() == NotifyTarget.Kind.PING
-                      || connection.fs().featureLevel() >= FeatureLevel.TARGET_OPTIONS));
-      if (exists && !configures) {
+      if (exists && !TargetArguments.hasSettings(in)) {
         in.terminal().out().println("This target exists already: see 'ashlar notify list'.");
         return;
       }
-      configures &= exists || wanted.needsOptions();
-      if (configures) {
-        FeatureLevel.require(
-            connection.fs().featureLevel(),
-            FeatureLevel.TARGET_OPTIONS,
-            "A format, token, sender or ping");
-      }
-      AlertRequest request =
-          configures
-              ? new AlertRequest.ConfigureTarget(wanted)
-              : new AlertRequest.AddTarget(new NotifyTarget(0, wanted.kind(), wanted.address()));
+      AlertRequest request = new AlertRequest.ConfigureTarget(wanted);
       for (TargetStatus status :
           connection.fs().admin().monitor(request, AlertReply.Targets.class).targets()) {
         NotifyTarget target = status.target();
@@ -115,18 +96,11 @@ final class NotifyCommand extends CompoundCommand {
   }
 
   private static List<DeliveryFailure> failures(Connection connection) throws IOException {
-    try {
-      return connection
-          .fs()
-          .admin()
-          .monitor(new AlertRequest.ListFailures(), AlertReply.Failures.class)
-          .all();
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
-        throw e;
-      }
-      return List.of(); // the leader runs release 0.6.0
-    }
+    return connection
+        .fs()
+        .admin()
+        .monitor(new AlertRequest.ListFailures(), AlertReply.Failures.class)
+        .all();
   }
 
   private static List<TargetStatus> targets(Connection connection) throws IOException {

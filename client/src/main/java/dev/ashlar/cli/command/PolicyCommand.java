@@ -17,7 +17,6 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.files.internal.DefaultPolicyChanges;
 import dev.ashlar.files.internal.PolicyCheck;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Attr;
@@ -180,8 +179,6 @@ public final class PolicyCommand extends ActionCommand {
                 in.terminal().printable(path), policy);
         return;
       }
-      FeatureLevel.require(
-          connection.fs().featureLevel(), FeatureLevel.EXTENTS, "Re-encoding files");
       if (Policy.parse(policy).m() == 0
           && !in.has("force")
           && (attr.isDirectory() || !attr.policy().equals(policy))) {

@@ -27,7 +27,6 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
@@ -156,12 +155,6 @@ final class RepairCommand extends DescribedCommand {
 
   /** Fails before the long check if the cluster's level or the caller's role does not suffice. */
   private static void requireSupport(AshlarFileSystem fs) throws AshlarException {
-    if (fs.featureLevel() < FeatureLevel.SALVAGE) {
-      throw new AshlarException(
-          ErrorCode.UNSUPPORTED_VERSION,
-          FeatureLevel.tooLow(
-              fs.featureLevel(), FeatureLevel.SALVAGE, "Repairing or accepting a loss"));
-    }
     var _ = fs.admin().losses(new LossRequest.AcceptLoss(List.of()), LossReply.Chunks.class);
   }
 

@@ -14,7 +14,6 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.capacity.Absorption;
 import dev.ashlar.protocol.internal.health.HealthCode;
@@ -110,13 +109,7 @@ public final class RiskCommand extends DescribedCommand {
   }
 
   static ClusterStatus leaderStatus(AshlarFileSystem fs) throws IOException {
-    try {
-      var _ = fs.admin().health(); // waits out an election: only the leader's status lists disks
-    } catch (AshlarException e) {
-      throw e.code() == ErrorCode.UNSUPPORTED_VERSION
-          ? new FailedException("The leader's version has no risk analysis: upgrade the masters", e)
-          : e;
-    }
+    var _ = fs.admin().health(); // waits out an election: only the leader's status lists disks
     ClusterStatus status = fs.admin().status();
     if (!status.answeredBy().equals(status.leader())) {
       throw new FailedException("The masters are electing a leader: try again");

@@ -110,12 +110,7 @@ public final class StatCommand extends FileCommand {
     }
     out.println("policy " + (a.policy().isEmpty() ? "inherited" : a.policy()));
     if (showsLayout(a, in)) {
-      FileLayout layout = FileLayout.read(fs, a);
-      if (layout == null) {
-        out.println("Chunks are not shown, because the masters run an older version of Ashlar.");
-      } else {
-        layout.print(out);
-      }
+      FileLayout.read(fs, a).print(out);
     }
   }
 }

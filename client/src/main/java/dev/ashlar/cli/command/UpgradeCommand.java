@@ -13,16 +13,12 @@ import dev.ashlar.cli.internal.ProcessesQuery;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.process.Release;
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.FeatureReply.Features;
 import dev.ashlar.protocol.message.MonitorReply.ServerRelease;
 import java.io.IOException;
-import java.io.InterruptedIOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -31,11 +27,8 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import org.apache.commons.cli.Options;
 
-/** upgrade: raises the cluster's feature level and follows the migration. */
+/** upgrade: raises the cluster's feature level. */
 public final class UpgradeCommand extends DescribedCommand {
-  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
-  private static final int POLLS_PER_LINE = 10;
-
   private static final Pattern NUMBER = Pattern.compile("[0-9]{1,9}");
 
   public UpgradeCommand() {
@@ -43,9 +36,8 @@ public final class UpgradeCommand extends DescribedCommand {
         "upgrade [--status] [--yes] [--ignore-servers NAME,...] [--json]",
         "enable this version's features after all servers have been updated",
         """
-        Raises the feature level if every master and chunk server supports it, then waits while
-        the masters migrate the metadata. The cluster stays online and no file data moves. The
-        migration continues if this command is interrupted or a master restarts.
+        Raises the feature level if every master and chunk server supports it. The cluster stays
+        online and no file data moves.
 
         The level cannot be lowered: older masters cannot open the cluster afterwards. On a terminal,
         the command therefore asks first. It fails and names the servers that are behind.
@@ -77,20 +69,12 @@ public final class UpgradeCommand extends DescribedCommand {
       ClusterAdmin admin = connection.fs().admin();
       Features features = in.has("status") ? admin.features() : upgrade(admin, in);
       in.terminal().out().println(in.has("json") ? Json.pretty(features) : describe(features));
-      List<String> behind = behind(admin, features);
+      List<String> behind = behind(admin);
       if (!behind.isEmpty()) {
         in.terminal().out().flush();
         in.terminal().err().println("Not updated and restarted yet: " + String.join(", ", behind));
       }
       return ExitCode.GOOD;
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
-        throw new AshlarException(
-            ErrorCode.CONFLICT,
-            "The cluster is at feature level 1 and its masters run an older version: update and restart them first",
-            e);
-      }
-      throw e;
     }
   }
 
@@ -107,18 +91,6 @@ public final class UpgradeCommand extends DescribedCommand {
         admin.upgrade(ignored == null ? List.of() : List.of(ignored.split(",", -1)));
     if (features.level() < FeatureLevel.LATEST) {
       throw notRaised(admin, features); // an older master has taken over meanwhile
-    }
-    for (int poll = 1; features.migrating(); poll++) {
-      if (poll % POLLS_PER_LINE == 0) {
-        in.terminal().err().println(describe(features));
-      }
-      try {
-        Thread.sleep(POLL_INTERVAL);
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        throw new InterruptedIOException("Interrupted; the masters continue the migration");
-      }
-      features = admin.features();
     }
     return features;
   }
@@ -142,21 +114,15 @@ public final class UpgradeCommand extends DescribedCommand {
         "The cluster is still at feature level "
             + f.level()
             + ", because these servers run an older release: "
-            + String.join(", ", behind(admin, f))
+            + String.join(", ", behind(admin))
             + ". Install Ashlar "
             + Release.VERSION
             + " on their hosts, restart them, and run 'ashlar upgrade' again");
   }
 
-  private static List<String> behind(ClusterAdmin admin, Features f) throws AshlarException {
-    List<ServerRelease> known = new ArrayList<>(ProcessesQuery.fetch(admin).servers());
-    if (known.isEmpty() && f.supported() >= FeatureLevel.LATEST) {
-      return List.of();
-    }
+  private static List<String> behind(ClusterAdmin admin) throws AshlarException {
+    List<ServerRelease> known = ProcessesQuery.fetch(admin).servers();
     ClusterStatus status = admin.status();
-    if (known.isEmpty()) { // a leader before 0.6.0 knows no releases
-      known.add(new ServerRelease(true, status.leader(), Release.of("", f.supported())));
-    }
     Map<String, String> addresses = new HashMap<>();
     status.masters().forEach(m -> addresses.put("master " + m.name(), m.clientAddress()));
     status.servers().forEach(s -> addresses.put("chunk server " + s.name(), s.address()));
@@ -187,20 +153,13 @@ public final class UpgradeCommand extends DescribedCommand {
 
   static String describe(Features f) {
     String level = "Feature level " + f.level();
-    if (f.supported() < FeatureLevel.LATEST && !f.migrating()) {
+    if (f.supported() < FeatureLevel.LATEST) {
       return level
           + ": the leading master runs an older version. Update and restart all servers, then run 'ashlar upgrade'";
     }
     if (f.level() < f.supported()) {
       return level + "; run 'ashlar upgrade' to raise it to " + f.supported();
     }
-    if (!f.migrating()) {
-      return level + ": the cluster is up to date";
-    }
-    return level
-        + ": migrating, "
-        + (f.unmigratedChunks() < FeatureReply.MAX_COUNTED ? "" : "at least ")
-        + f.unmigratedChunks()
-        + " chunks left";
+    return level + ": the cluster is up to date";
   }
 }

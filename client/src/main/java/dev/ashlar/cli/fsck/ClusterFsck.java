@@ -6,7 +6,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.BlockPlace;
@@ -137,9 +136,7 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
 
   @Override
   public List<TreeReply.Snapshot> snapshots() throws AshlarException {
-    return fs.featureLevel() < FeatureLevel.SNAPSHOTS
-        ? List.of()
-        : fs.snapshots().listWithSafetySnapshots(0);
+    return fs.snapshots().listWithSafetySnapshots(0);
   }
 
   @Override
@@ -169,7 +166,7 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
   @Override
   public void visitAcceptedLosses(LongConsumer visitor) throws AshlarException {
     List<LossRequest.Chunk> page = List.of(new LossRequest.Chunk(0, 0));
-    while (!page.isEmpty() && fs.featureLevel() >= FeatureLevel.SALVAGE) {
+    while (!page.isEmpty()) {
       page =
           fs.admin()
               .losses(new LossRequest.ListAccepted(page.getLast()), LossReply.Chunks.class)

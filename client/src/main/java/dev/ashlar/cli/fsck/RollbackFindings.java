@@ -5,9 +5,6 @@ import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
@@ -29,10 +26,8 @@ public final class RollbackFindings {
   public static void print(AshlarFileSystem fs, FsckReport report, PrintStream out)
       throws AshlarException {
     RecoveryReply.State state =
-        Calls.orNull(
-            () -> fs.admin().recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class),
-            ErrorCode.UNSUPPORTED_VERSION); // older masters do not detect a rollback
-    if (state == null || !state.retaining()) {
+        fs.admin().recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class);
+    if (!state.retaining()) {
       return;
     }
     out.println(
@@ -61,9 +56,6 @@ public final class RollbackFindings {
 
   /** Empty unless a backup was restored and is not accepted yet. */
   public static Changed changed(AshlarFileSystem fs) throws AshlarException {
-    if (fs.featureLevel() < FeatureLevel.RECOVERY_NOTES) {
-      return new Changed(List.of(), false);
-    }
     RecoveryReply.Changes changes =
         fs.admin().recovery(new RecoveryRequest.ListChanges(), RecoveryReply.Changes.class);
     return new Changed(

@@ -2,12 +2,9 @@ package dev.ashlar.cli.internal;
 
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.DiskDetails;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorRequest;
-import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
@@ -15,13 +12,10 @@ import java.util.stream.Collectors;
 public final class DiskDetailsQuery {
   private DiskDetailsQuery() {}
 
-  /** The details by hexadecimal id. Masters before 0.6.0 have none. */
+  /** The details by hexadecimal id. */
   public static Map<String, DiskDetails> fetch(ClusterAdmin admin) throws AshlarException {
     MonitorReply.Disks reply =
-        Calls.orElse(
-            () -> admin.monitor(new MonitorRequest.GetDiskDetails(), MonitorReply.Disks.class),
-            new MonitorReply.Disks(List.of()),
-            ErrorCode.UNSUPPORTED_VERSION);
+        admin.monitor(new MonitorRequest.GetDiskDetails(), MonitorReply.Disks.class);
     return reply.disks().stream().collect(Collectors.toMap(DiskDetails::id, disk -> disk));
   }
 }

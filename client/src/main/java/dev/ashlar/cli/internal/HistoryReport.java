@@ -2,7 +2,6 @@ package dev.ashlar.cli.internal;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.capacity.CapacityForecast;
 import dev.ashlar.protocol.internal.capacity.HistoryPeriod;
 import dev.ashlar.protocol.internal.capacity.HistoryPoint;
@@ -22,22 +21,17 @@ import org.jspecify.annotations.Nullable;
 public record HistoryReport(
     HistoryPeriod period, long nowMs, List<CapacityForecast> forecasts, List<HistoryPoint> points) {
 
-  /** Fails with UNSUPPORTED_VERSION below feature level 7, without asking an older leader. */
   public static HistoryReport fetch(AshlarFileSystem fs, HistoryPeriod period)
       throws AshlarException {
-    FeatureLevel.require(fs.featureLevel(), FeatureLevel.CLUSTER_HISTORY, "The history");
     MonitorReply.History history =
         fs.admin().monitor(new MonitorRequest.GetHistory(period), MonitorReply.History.class);
     return new HistoryReport(period, history.nowMs(), fetchForecasts(fs), history.points());
   }
 
-  /** Returns no forecasts below feature level 7. */
   public static List<CapacityForecast> fetchForecasts(AshlarFileSystem fs) throws AshlarException {
-    return fs.featureLevel() < FeatureLevel.CLUSTER_HISTORY
-        ? List.of()
-        : fs.admin()
-            .monitor(new MonitorRequest.GetForecasts(), MonitorReply.Forecasts.class)
-            .forecasts();
+    return fs.admin()
+        .monitor(new MonitorRequest.GetForecasts(), MonitorReply.Forecasts.class)
+        .forecasts();
   }
 
   /** The documented JSON of {@code df --history}. */

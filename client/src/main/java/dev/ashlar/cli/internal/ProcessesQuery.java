@@ -11,12 +11,11 @@ import dev.ashlar.protocol.message.MonitorRequest;
 public final class ProcessesQuery {
   private ProcessesQuery() {}
 
-  /** Masters before 0.6.0 know none, and limited credentials see none. */
+  /** Limited credentials see none. */
   public static MonitorReply.Processes fetch(ClusterAdmin admin) throws AshlarException {
     return Calls.orElse(
         () -> admin.monitor(new MonitorRequest.ListProcesses(), MonitorReply.Processes.class),
         MonitorReply.Processes.NONE,
-        ErrorCode.UNSUPPORTED_VERSION,
         ErrorCode.PERMISSION);
   }
 }

@@ -2,8 +2,6 @@ package dev.ashlar.cli.internal;
 
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.capacity.Absorption;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorRequest;
@@ -18,19 +16,12 @@ public final class SpaceOutlook {
    */
   public static List<Absorption> absorptions(ClusterAdmin admin, long... disks)
       throws AshlarException {
-    return Calls.orElse(
-            () ->
-                admin.monitor(
-                    new MonitorRequest.GetAbsorptions(disks), MonitorReply.Absorptions.class),
-            new MonitorReply.Absorptions(List.of()),
-            ErrorCode.UNSUPPORTED_VERSION)
+    return admin
+        .monitor(new MonitorRequest.GetAbsorptions(disks), MonitorReply.Absorptions.class)
         .losses();
   }
 
   public static MonitorReply.Backlog backlog(ClusterAdmin admin) throws AshlarException {
-    return Calls.orElse(
-        () -> admin.monitor(new MonitorRequest.GetBacklog(), MonitorReply.Backlog.class),
-        MonitorReply.Backlog.NONE,
-        ErrorCode.UNSUPPORTED_VERSION);
+    return admin.monitor(new MonitorRequest.GetBacklog(), MonitorReply.Backlog.class);
   }
 }

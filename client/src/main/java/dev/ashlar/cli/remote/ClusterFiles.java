@@ -20,7 +20,6 @@ import dev.ashlar.files.internal.DefaultPolicyChanges;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.Calls;
@@ -157,7 +156,7 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
     names.remove(Acl.ACCESS); // it is part of the access
     List<String> later = new ArrayList<>();
     CommitOptions details = CommitOptions.DEFAULT;
-    int room = fs.featureLevel() >= FeatureLevel.FILE_COMMITS ? MAX_COMMITTED_XATTR_BYTES : 0;
+    int room = MAX_COMMITTED_XATTR_BYTES;
     Caller user = user();
     for (String xattr : names) {
       byte[] value =
@@ -208,15 +207,13 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   private CommitOptions withAttributes(CommitOptions base, FileAttributes wanted)
       throws AshlarException {
     CommitOptions options = base;
-    if (fs.featureLevel() >= FeatureLevel.FILE_COMMITS) {
-      Map<String, byte[]> xattrs = new TreeMap<>(wanted.xattrs());
-      Acl acl = Acl.parse(xattrs.get(Acl.ACCESS));
-      int mode = initialMode(wanted);
-      // It also replaces an inherited one.
-      xattrs.put(Acl.ACCESS, (acl == null ? Acl.of(mode) : acl.withMode(mode)).toBytes());
-      for (Map.Entry<String, byte[]> xattr : xattrs.entrySet()) {
-        options = options.withXattr(xattr.getKey(), xattr.getValue());
-      }
+    Map<String, byte[]> xattrs = new TreeMap<>(wanted.xattrs());
+    Acl acl = Acl.parse(xattrs.get(Acl.ACCESS));
+    int mode = initialMode(wanted);
+    // It also replaces an inherited one.
+    xattrs.put(Acl.ACCESS, (acl == null ? Acl.of(mode) : acl.withMode(mode)).toBytes());
+    for (Map.Entry<String, byte[]> xattr : xattrs.entrySet()) {
+      options = options.withXattr(xattr.getKey(), xattr.getValue());
     }
     return wanted.gid() == FileAttributes.ANY
         ? options

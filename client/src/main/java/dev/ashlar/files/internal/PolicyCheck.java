@@ -3,7 +3,6 @@ package dev.ashlar.files.internal;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.MonitorReply;
 
@@ -12,9 +11,6 @@ public final class PolicyCheck {
   private PolicyCheck() {}
 
   public static void requireEnoughDisks(AshlarFileSystem fs, Policy policy) throws AshlarException {
-    if (policy.ssd()) {
-      FeatureLevel.require(fs.featureLevel(), FeatureLevel.DEVICE_CLASSES, "Policy " + policy);
-    }
     MonitorReply.Ssds ssds = fs.admin().ssds();
     String kind = policy.ssd() ? "SSDs" : ssds.isEmpty() ? "disks" : "hard disks";
     long disks =

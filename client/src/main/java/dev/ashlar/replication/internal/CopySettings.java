@@ -3,7 +3,6 @@ package dev.ashlar.replication.internal;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.text.ShellWords;
@@ -55,9 +54,6 @@ public final class CopySettings {
   /** Returns all that the copy lacks, for people. */
   static List<String> copy(Site from, Site to, Point round, CopyLocks.Result locks)
       throws IOException {
-    if (to.fs().featureLevel() < FeatureLevel.BUCKET_HISTORY) {
-      return locks.lacks();
-    }
     CopySettings job = new CopySettings(from, to, from.root(round.guid()), locks.lacks());
     CopyNote own = CopyNote.read(from.fs(), from.top());
     job.shared.addAll(own.settings());
@@ -92,10 +88,7 @@ public final class CopySettings {
       AshlarFileSystem from, String volume, AshlarFileSystem to, String copy)
       throws AshlarException {
     List<ConfigureSchedule> present = schedules(to, copy);
-    for (ConfigureSchedule schedule :
-        to.featureLevel() < FeatureLevel.BUCKET_HISTORY
-            ? List.<ConfigureSchedule>of()
-            : schedules(from, volume)) {
+    for (ConfigureSchedule schedule : schedules(from, volume)) {
       ConfigureSchedule wanted =
           moved(schedule, to.resolve(VolumeFiles.DIRECTORY).attr().inode(), copy);
       if (!present.contains(wanted)) {

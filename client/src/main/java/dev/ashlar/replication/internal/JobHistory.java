@@ -2,7 +2,6 @@ package dev.ashlar.replication.internal;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.Calls;
@@ -70,14 +69,8 @@ final class JobHistory {
             .or(() ->
                 copy.note(CopyHolds.SOURCE + from.id()).or(() -> reversed).map(JobNote::reverse))
             .map(Job::settings)
-            .orElse(JobSettings.initial(rounds, copy.canProtect() && given.keep() == null));
+            .orElse(JobSettings.initial(rounds, given.keep() == null));
     settings = earlier.with(given);
-    if (!copy.canProtect() && !settings.equals(JobSettings.last(settings.keep()))) {
-      FeatureLevel.require(
-          FeatureLevel.SNAPSHOTS,
-          FeatureLevel.SNAPSHOT_LOCKS,
-          "At the copy, each of --retain, --lock and --with-snapshots");
-    }
     if (!settings.lock().equals(earlier.lock())) {
       copy.checkLockTerm(settings.lock());
     }
@@ -93,9 +86,7 @@ final class JobHistory {
         && SnapshotNames.isTimed(prefix(from.id()), base.name())
         && !rounds.isEmpty()) {
       // The reverse job could not store its settings, or has lost them.
-      reverse =
-          new Job(
-              from.id(), JobSettings.initial(source.named(prefix(from.id())), source.canProtect()));
+      reverse = new Job(from.id(), JobSettings.initial(source.named(prefix(from.id())), true));
     } else {
       reverse = own.map(JobNote::reverse).orElse(null);
     }

@@ -202,11 +202,7 @@ public final class Promotion {
   }
 
   private static List<ObjectReply.Lifecycle> lifecycles(Site site) throws AshlarException {
-    return Calls.orElse(
-        () -> site.versions().lifecycles(),
-        List.of(),
-        ErrorCode.PERMISSION,
-        ErrorCode.UNSUPPORTED_VERSION);
+    return Calls.orElse(() -> site.versions().lifecycles(), List.of(), ErrorCode.PERMISSION);
   }
 
   /** Fails unless a side has taken over, so that its state may replace the other's. */

@@ -194,9 +194,10 @@ public record ReplicationJob(
     SnapshotList source = new SnapshotList(from.replica);
     List<Point> rounds = source.heldBy(CopyHolds.SOURCE + to.id);
     SideRoles roles = SideRoles.of(from.replica).orElse(null);
-    if (roles == null || rounds.isEmpty() || !roles.demote(rounds.getFirst(), to.id)) {
+    if (roles == null || rounds.isEmpty()) {
       return false;
     }
+    roles.demote(rounds.getFirst(), to.id);
     // A snapshot ends the open journals, in which writers could go on without the masters.
     String name = unusedName(JobHistory.prefix(to.id), source, source);
     from.replica.remove(from.replica.snapshot(name, false));

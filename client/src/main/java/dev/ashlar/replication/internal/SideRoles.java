@@ -94,13 +94,8 @@ public record SideRoles(AshlarFileSystem fs, long directory, String volume) {
         .findFirst();
   }
 
-  /** Returns false if the cluster is too old. */
-  boolean demote(Replica.Point round, String job) throws AshlarException {
-    if (fs.featureLevel() < FeatureLevel.REPLICA_ROLES) {
-      return false;
-    }
+  void demote(Replica.Point round, String job) throws AshlarException {
     submit(new TreeCommand.Demote(directory, entry(round.name()), job));
-    return true;
   }
 
   void reinstate(ReplicaState demoted) throws AshlarException {
@@ -112,8 +107,6 @@ public record SideRoles(AshlarFileSystem fs, long directory, String volume) {
   }
 
   private void submit(TreeCommand command) throws AshlarException {
-    var _ =
-        fs.commandChannel(FeatureLevel.REPLICA_ROLES, "Changing a role")
-            .submit(command, MasterReply.Done.class);
+    var _ = fs.commandChannel().submit(command, MasterReply.Done.class);
   }
 }

@@ -5,7 +5,6 @@ import dev.ashlar.client.ObjectVersions;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.text.SafeText;
@@ -55,8 +54,7 @@ record Site(
   /** Whether its level and the job's credentials allow the commands of S3. */
   boolean managesBuckets() throws AshlarException {
     Credentials credentials = fs.credentials();
-    return fs.featureLevel() >= FeatureLevel.BUCKET_HISTORY
-        && (credentials == null || !Caller.of(credentials.identity()).isRestricted());
+    return (credentials == null || !Caller.of(credentials.identity()).isRestricted());
   }
 
   /** The longest term of a lock in compliance mode. */

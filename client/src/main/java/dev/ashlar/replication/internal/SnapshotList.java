@@ -22,12 +22,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A point-in-time list of the snapshots, locks and holds on the source or the copy of a {@link
- * ReplicationJob}. Below feature level 5, nothing is locked or held.
+ * ReplicationJob}.
  */
 final class SnapshotList {
   final List<Point> points;
   private final Replica replica;
-  private final Replica.@Nullable Protector protector;
+  private final Replica.Protector protector;
   private final Map<Long, Point> byGuid;
   private final Map<String, TreeReply.Protection> protections;
 
@@ -38,16 +38,12 @@ final class SnapshotList {
         points.stream()
             .collect(Collectors.toMap(Point::guid, Function.identity(), (first, _) -> first));
     protector = replica.protector();
-    protections = protector == null || points.isEmpty() ? Map.of() : protector.protections();
-  }
-
-  boolean canProtect() {
-    return protector != null;
+    protections = points.isEmpty() ? Map.of() : protector.protections();
   }
 
   /** The time against which retention counts. */
   Instant now() throws IOException {
-    return protector == null ? Instant.EPOCH : protector.trustedTime();
+    return protector.trustedTime();
   }
 
   /** This side's own version of a snapshot. */
@@ -101,9 +97,7 @@ final class SnapshotList {
   }
 
   void hold(Point point, String holder, String note) throws IOException {
-    if (protector != null) {
-      protector.hold(point, holder, note);
-    }
+    protector.hold(point, holder, note);
   }
 
   /** Makes one snapshot the only one with this holder. */
@@ -117,23 +111,17 @@ final class SnapshotList {
   }
 
   void release(String holder, List<Point> held) throws IOException {
-    if (protector != null) {
-      for (Point point : held) {
-        protector.release(point, holder);
-      }
+    for (Point point : held) {
+      protector.release(point, holder);
     }
   }
 
   void checkLockTerm(Duration term) throws IOException {
-    if (protector != null) {
-      protector.checkLockTerm(term);
-    }
+    protector.checkLockTerm(term);
   }
 
   void lock(Point point, Duration term) throws IOException {
-    if (protector != null) {
-      protector.lock(point, term);
-    }
+    protector.lock(point, term);
   }
 
   /** Removes those that are neither locked nor held, and returns their number. */

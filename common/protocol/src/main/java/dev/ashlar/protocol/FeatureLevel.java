@@ -1,5 +1,7 @@
 package dev.ashlar.protocol;
 
+import dev.ashlar.protocol.internal.process.Release;
+
 /**
  * The levels of the replicated state. A log entry is applied under the level that the cluster had
  * when it was written. The level only rises, and only once every server supports the new one.
@@ -13,13 +15,6 @@ public final class FeatureLevel {
 
   /** Adds the fsync journal and access control. */
   public static final int JOURNAL = 3;
-
-  /**
-   * Level 4 as a whole.
-   *
-   * @deprecated use the constant of the feature that is meant
-   */
-  @Deprecated public static final int STEPWISE = 4;
 
   /** Each log entry has a budget, and larger changes continue in steps. */
   public static final int ENTRY_BUDGET = 4;
@@ -236,6 +231,9 @@ public final class FeatureLevel {
    */
   public static final int QUOTED_REFUSALS = 8;
 
+  /** The level of the previous release. No cluster serves clients at a lower one. */
+  public static final int PREVIOUS = 7;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 8;
 
@@ -250,6 +248,24 @@ public final class FeatureLevel {
     if (level < needed) {
       throw new AshlarException(ErrorCode.UNSUPPORTED_VERSION, tooLow(level, needed, feature));
     }
+  }
+
+  /** Fails for a cluster that is older than the previous release. */
+  public static void requireSupported(int level) throws AshlarException {
+    if (level < PREVIOUS) {
+      throw new AshlarException(
+          ErrorCode.UNSUPPORTED_VERSION,
+          "The cluster is too old for Ashlar %s: install that release on all masters and restart them, so that they migrate it"
+              .formatted(Release.VERSION));
+    }
+  }
+
+  /** The refusal of a peer that is older than the previous release. */
+  public static AshlarException tooOld(String peer) {
+    return new AshlarException(
+        ErrorCode.UNSUPPORTED_VERSION,
+        "%s runs a release before %s, with which %s does not work: install %3$s on its host, and restart it"
+            .formatted(peer, Release.PREVIOUS, Release.VERSION));
   }
 
   /** The message of {@link #require}. */

@@ -1,7 +1,6 @@
 package dev.ashlar.host.notify;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Event;
 import dev.ashlar.protocol.internal.NotifyTarget;
@@ -122,9 +121,6 @@ final class Notifier {
               new PollDeliveries(master, name, host, results, memory.outageSinceMs, true),
               masters));
     } catch (AshlarException e) {
-      if (e.code() == ErrorCode.UNSUPPORTED_VERSION && roster == null) {
-        return UNUSED_INTERVAL;
-      }
       if (roster != null && silence().compareTo(OUTAGE) >= 0) {
         due = due != null ? due : firstAttempt(roster);
         if (silence().compareTo(due) >= 0) {

@@ -4,7 +4,6 @@ import dev.ashlar.host.notify.Notifier.Memory;
 import dev.ashlar.linux.ProcFs;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.NotifyTarget;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
@@ -13,8 +12,6 @@ import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.AlertRequest.PollDeliveries;
 import dev.ashlar.protocol.message.ChunkRequest;
-import dev.ashlar.protocol.message.FeatureReply;
-import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
@@ -121,21 +118,12 @@ public final class RunningNotifier implements AutoCloseable {
       while (!next.isEmpty() && asked.size() <= MAX_ATTEMPTS && !thread.isStopped()) {
         String address = next.remove();
         if (asked.add(address)) {
-          try (RpcReply reply = call(address, request)) {
+          try (RpcReply reply = toMasters.call(address, request, TIMEOUT)) {
             if (reply.message() instanceof AlertReply.Dispatch dispatch) {
               leader = address;
               return dispatch;
             }
-            if (reply.message()
-                instanceof AlertReply.Deliveries deliveries) { // from a leader before 0.7.0
-              leader = address;
-              return new AlertReply.Dispatch(deliveries, "", List.of());
-            }
           } catch (AshlarException e) {
-            if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
-              leader = "";
-              throw e;
-            }
             if (e.code() == ErrorCode.NOT_LEADER) {
               next.addFirst(String.valueOf(e.getMessage()));
             }
@@ -143,18 +131,6 @@ public final class RunningNotifier implements AutoCloseable {
         }
       }
       throw new AshlarException(ErrorCode.UNAVAILABLE, "No leader answers");
-    }
-
-    /** Spares a master before 0.6.0 the request, for which it would log a warning. */
-    private RpcReply call(String address, PollDeliveries request) throws AshlarException {
-      if (!address.equals(leader)) {
-        try (RpcReply reply = toMasters.call(address, new FeatureRequest.GetFeatures(), TIMEOUT)) {
-          if (reply.message() instanceof FeatureReply.Features features) {
-            FeatureLevel.require(features.supported(), FeatureLevel.EVENTS, "A notification");
-          }
-        }
-      }
-      return toMasters.call(address, request, TIMEOUT);
     }
 
     @Override

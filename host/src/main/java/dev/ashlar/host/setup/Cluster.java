@@ -15,7 +15,6 @@ import dev.ashlar.cli.internal.ToleranceText;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
@@ -348,10 +347,6 @@ final class Cluster implements AutoCloseable {
     } catch (IOException e) {
       return masters.progress(); // the masters may be starting
     }
-  }
-
-  void requireDeviceClasses() throws IOException {
-    FeatureLevel.require(masters.featureLevel(), FeatureLevel.DEVICE_CLASSES, "--ssd");
   }
 
   private void warnOfSharedFileSystems(Set<String> newPaths) throws UsageException, IOException {

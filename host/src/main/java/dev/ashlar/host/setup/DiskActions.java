@@ -84,9 +84,6 @@ public final class DiskActions {
           && replaced == null) {
         throw new FailedException("This host's chunk server is not running: see 'ashlar doctor'");
       }
-      if (in.has("ssd")) {
-        cluster.requireDeviceClasses();
-      }
       if (replaced != null) {
         boolean ssd = find(cluster, server, replaced).ssd();
         sources.replaceAll(disk -> disk.withSsd(ssd));

@@ -362,9 +362,6 @@ final class ServerSetup {
         invitation.masters(),
         FIRST_CONTACT,
         cluster -> {
-          if (in.has("ssd")) {
-            cluster.requireDeviceClasses();
-          }
           Optional<Inventory.Server> namesake =
               cluster.server(name).filter(known -> known.state().equals("up"));
           if (server == null && namesake.isPresent()) {

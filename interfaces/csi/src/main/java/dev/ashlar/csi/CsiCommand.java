@@ -17,7 +17,6 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
@@ -148,7 +147,7 @@ final class CsiCommand extends DescribedCommand {
       throws IOException, InterruptedException {
     Background.Work joining =
         () -> {
-          FeatureLevel.require(fs.featureLevel(), FeatureLevel.SNAPSHOTS, "The CSI driver");
+          var _ = fs.featureLevel();
           if (node != null) {
             node.announce();
           }

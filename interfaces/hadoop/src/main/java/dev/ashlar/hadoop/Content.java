@@ -8,7 +8,6 @@ import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.PosixOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.message.Attr;
@@ -84,10 +83,8 @@ final class Content implements Closeable {
   private @Nullable OpenFile hold(long inode) {
     OpenFile held = null;
     try {
-      if (fs.featureLevel() >= FeatureLevel.EXCLUSIVE_LEASE_GRACE) {
-        held = holds.open(inode, OpenMode.READ);
-        held.retain();
-      }
+      held = holds.open(inode, OpenMode.READ);
+      held.retain();
     } catch (AshlarException e) {
       // The lease works without a hold, as for a file that this user cannot read.
       LOG.debug("File {} gets no grace period: {}", inode, e.getMessage());

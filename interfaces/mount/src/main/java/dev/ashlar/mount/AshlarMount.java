@@ -11,7 +11,6 @@ import dev.ashlar.mount.fuse.FuseDevice;
 import dev.ashlar.mount.fuse.FuseFileSystem;
 import dev.ashlar.mount.linux.KernelMount;
 import dev.ashlar.mount.linux.MountOptions;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
@@ -56,8 +55,7 @@ public final class AshlarMount implements Closeable {
       FuseDevice device,
       Duration timeout,
       boolean writeBack,
-      boolean cacheNames,
-      boolean acls) {
+      boolean cacheNames) {
     this.device = device;
     posix = new PosixFileSystem(fs, PosixOptions.DEFAULT.withGrace(GRACE).withWriteBack(writeBack));
     TemporaryNodes temporary = new TemporaryNodes(ThreadLocalRandom.current().nextLong());
@@ -74,12 +72,9 @@ public final class AshlarMount implements Closeable {
     Retry retry = Retry.whileServersAreAway(timeout);
     MountVolumes volumes = new MountVolumes(new VolumeGuard(fs));
     RetriedCalls retried = new RetriedCalls(posix);
-    MountXattrs xattrs = new MountXattrs(posix, inodes, handles, new AclExpiry(device), acls);
+    MountXattrs xattrs = new MountXattrs(posix, inodes, handles, new AclExpiry(device));
     Set<FuseFileSystem.Feature> features =
         EnumSet.complementOf(EnumSet.of(FuseFileSystem.Feature.ASYNC_DIRECT_IO));
-    if (!acls) {
-      features.remove(FuseFileSystem.Feature.ACLS);
-    }
     if (!cacheNames) {
       features.remove(FuseFileSystem.Feature.READDIRPLUS);
     }
@@ -124,15 +119,6 @@ public final class AshlarMount implements Closeable {
     if (!root.isDirectory()) {
       throw new IOException(remote + " is not a directory; only directories can be mounted");
     }
-    if (!options.flags().contains(MountOptions.Flag.RO)
-        && fs.featureLevel() < FeatureLevel.EXTENTS) {
-      throw new IOException(
-          "A writable mount needs feature level 2: run 'ashlar upgrade', or add --read-only");
-    }
-    if (writeBack) {
-      FeatureLevel.require(fs.featureLevel(), FeatureLevel.DELEGATIONS, "--writeback");
-    }
-    boolean acls = fs.featureLevel() >= FeatureLevel.POSIX_PERMISSIONS;
     AshlarMount mount =
         new AshlarMount(
             fs,
@@ -141,8 +127,7 @@ public final class AshlarMount implements Closeable {
             FuseDevice.mount(target, options),
             timeout,
             writeBack,
-            cacheNames,
-            acls);
+            cacheNames);
     try {
       mount.serve();
     } catch (IOException | RuntimeException e) {

@@ -161,10 +161,7 @@ record MountNames(
       posix.rename(from, name, to, newName, noReplace, flags == RENAME_EXCHANGE);
     } else {
       Owner owner = new Owner(FuseCaller.current().uid(), FuseCaller.current().gid());
-      ErrorNumbers.mapping(
-          ErrorCode.UNSUPPORTED_VERSION,
-          Errno.EINVAL,
-          Calls.asCall(() -> posix.renameWithWhiteout(from, name, to, newName, noReplace, owner)));
+      posix.renameWithWhiteout(from, name, to, newName, noReplace, owner);
     }
     handles.attributesChanged();
     Entry source = new Entry(parent, name);

@@ -16,13 +16,8 @@ import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Implements the FUSE operations on extended attributes, including POSIX ACLs.
- *
- * @param acls whether the cluster stores access control lists, and the kernel enforces them
- */
-record MountXattrs(
-    PosixFileSystem posix, Inodes inodes, HandleTable handles, AclExpiry aclExpiry, boolean acls)
+/** Implements the FUSE operations on extended attributes, including POSIX ACLs. */
+record MountXattrs(PosixFileSystem posix, Inodes inodes, HandleTable handles, AclExpiry aclExpiry)
     implements XattrOperations {
   /**
    * Reading this attribute syncs the mount. Unlike an fsync, it needs no request to open anything.
@@ -33,7 +28,7 @@ record MountXattrs(
     return name.startsWith("user.")
         || name.startsWith("trusted.")
         || name.startsWith("security.")
-        || (acls && Acl.isAttribute(name));
+        || Acl.isAttribute(name);
   }
 
   private String checked(String name) {
@@ -46,8 +41,7 @@ record MountXattrs(
   /** The mode for a new node. The umask is ignored if the masters will apply a default ACL. */
   int permissions(NewNode node) throws AshlarException {
     boolean inherits =
-        acls
-            && node.permissions() != node.unmaskedPermissions()
+        node.permissions() != node.unmaskedPermissions()
             && posix.xattrs().get(inodes.inode(node.parent()), Acl.DEFAULT) != null;
     return inherits ? node.unmaskedPermissions() : node.permissions();
   }

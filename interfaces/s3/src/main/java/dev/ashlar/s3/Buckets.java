@@ -101,9 +101,7 @@ record Buckets(Storage storage) {
     if (locks || Acls.isPublic(call.request())) {
       call.access().requireWholeBucket();
     }
-    if (locks) {
-      storage.versions().requireSupport();
-    }
+    if (locks) {}
     long bucket;
     boolean hasLock = false;
     try {

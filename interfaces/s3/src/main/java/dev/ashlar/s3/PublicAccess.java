@@ -1,6 +1,5 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.auth.Authenticator;
@@ -135,14 +134,8 @@ record PublicAccess(Storage storage) {
     long bucket = storage.bucket(call.request().bucket());
     var _ = call.payload().withChecksum(null);
     byte[] policy = call.body(MAX_POLICY_BYTES);
-    BucketPolicy parsed = BucketPolicy.parse(policy, call.request().bucket());
+    var _ = BucketPolicy.parse(policy, call.request().bucket());
     requireAllowed(call, PublicAccessBlock.BLOCK_POLICY);
-    for (PolicyAction action : parsed.patterns().keySet()) {
-      if (!action.isKnownToOlderGateways()) {
-        FeatureLevel.require(
-            storage.fs().featureLevel(), FeatureLevel.POLICY_ACTIONS, "The action " + action);
-      }
-    }
     storage.setXattr(
         call, bucket, Xattrs.POLICY, BucketPolicy.toStored(policy, call.request().bucket()));
     call.response().send(204);

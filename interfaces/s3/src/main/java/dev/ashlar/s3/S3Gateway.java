@@ -116,7 +116,7 @@ public final class S3Gateway implements AutoCloseable {
 
   /** Fails unless the cluster and the client's credentials can serve a gateway. */
   public static void requireSupport(AshlarFileSystem fs, String root) throws AshlarException {
-    fs.accessKeys().requireSupport();
+    var _ = fs.featureLevel(); // fails if the cluster is out of reach or too old
     Calls.attempt(() -> fs.accessKeys().verify("", "", "", ""), ErrorCode.NOT_FOUND);
     // A missing root is no error: the first bucket creates it.
     if (!Calls.orElse(() -> fs.resolve(root).attr().isDirectory(), true, ErrorCode.NOT_FOUND)) {

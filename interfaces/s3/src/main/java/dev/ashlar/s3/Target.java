@@ -206,10 +206,6 @@ final class Target {
 
   private void commit(CommitOptions options, Commit commit) throws IOException {
     StoredObject old = StoredObject.of(found);
-    if (isDirectory() && !lock.equals(ObjectLock.NONE)) {
-      FeatureLevel.require(
-          storage.fs().featureLevel(), FeatureLevel.BUCKET_HISTORY, "Locking a folder");
-    }
     CommitOptions all =
         lock.equals(ObjectLock.NONE)
             ? options

@@ -2,7 +2,6 @@ package dev.ashlar.volume;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
@@ -168,16 +167,8 @@ record Attacher(
   /** See {@link Volumes#detachByForce(VolumeName, long, String, long)}. */
   @SuppressWarnings("deprecation")
   void detachByForce(VolumeName name, Command.Unlink link, long linkInode) throws AshlarException {
-    if (catalog.fs.featureLevel() >= FeatureLevel.CONDITIONAL_DETACH) {
-      fence(
-          name,
-          (log, xattrs) -> catalog.fs.detach(new Command.Detach(link, linkInode, log, xattrs)));
-      return;
-    }
-    detachByForce(name);
-    if (catalog.fs.lookup(link.parent(), link.name()).inode() == linkInode) {
-      catalog.fs.unlink(link.parent(), link.name());
-    }
+    fence(
+        name, (log, xattrs) -> catalog.fs.detach(new Command.Detach(link, linkInode, log, xattrs)));
   }
 
   @FunctionalInterface

@@ -6,7 +6,6 @@ import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
@@ -206,7 +205,7 @@ final class Catalog {
 
   /** The masters know the files of stores only in the directory itself, and not behind a link. */
   boolean hasStores() throws AshlarException {
-    if (!storesConfirmed && fs.featureLevel() >= FeatureLevel.VOLUME_STORES) {
+    if (!storesConfirmed) {
       storesConfirmed =
           ifPresent(() -> fs.resolve(DIRECTORY, false).attr())
               .filter(Attr::isDirectory)

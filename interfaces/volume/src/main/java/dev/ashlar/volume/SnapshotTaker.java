@@ -79,8 +79,6 @@ record SnapshotTaker(Catalog catalog) {
       FrozenFiles.Source source = sources.getFirst();
       files = List.of(catalog.fs.cloneFile(source.inode(), directory, source.name(), options));
     } else {
-      FeatureLevel.require(
-          catalog.fs.featureLevel(), FeatureLevel.VOLUME_STORES, "A snapshot of several volumes");
       files = sameVolumes.call(() -> new FrozenFiles(catalog.fs).freeze(directory, sources));
     }
     if (!catalog.hasStores() || catalog.fs.featureLevel() < FeatureLevel.GUARDED_CHANGES) {

@@ -3,7 +3,6 @@ package dev.ashlar.volume;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
@@ -182,8 +181,8 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
   }
 
   @Override
-  public @Nullable Protector protector() throws AshlarException {
-    return catalog.fs.featureLevel() < FeatureLevel.SNAPSHOT_LOCKS ? null : new Protections();
+  public Protector protector() {
+    return new Protections();
   }
 
   private final class Protections implements Protector {

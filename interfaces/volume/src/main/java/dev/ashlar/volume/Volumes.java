@@ -4,7 +4,6 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
@@ -85,9 +84,9 @@ public final class Volumes {
     renamer = new Renamer(catalog, attacher);
   }
 
-  /** Fails if the cluster cannot be reached, or needs {@code ashlar upgrade} first. */
+  /** Fails if the cluster cannot be reached, or is too old. */
   public void requireSupport() throws AshlarException {
-    FeatureLevel.require(fs.featureLevel(), FeatureLevel.EXTENTS, "Using volumes");
+    var _ = fs.featureLevel();
   }
 
   /** All volumes and snapshots. */

@@ -3,7 +3,6 @@ package dev.ashlar.maintenance.site;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.CommandChannel;
@@ -26,7 +25,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -61,8 +59,6 @@ public final class SiteAccess {
     cluster = status.cluster();
     address =
         status.masters().stream().map(ClusterStatus.Master::clientAddress).findFirst().orElse("?");
-    FeatureLevel.require(
-        fs.featureLevel(), FeatureLevel.REPLICA_ROLES, "At " + address + ", a job for a site");
     volumes = volumes(fs, world, process);
   }
 
@@ -112,7 +108,7 @@ public final class SiteAccess {
   }
 
   CommandChannel channel() throws AshlarException {
-    return fs.commandChannel(FeatureLevel.REPLICA_ROLES, "A job for a site");
+    return fs.commandChannel();
   }
 
   /** The role of each directory and volume that is no ordinary source, by its name. */
@@ -185,7 +181,7 @@ public final class SiteAccess {
   }
 
   private void releaseAllBut(String name, String kept) throws IOException {
-    Replica.Protector protector = Objects.requireNonNull(replica(name).protector());
+    Replica.Protector protector = replica(name).protector();
     for (Map.Entry<String, TreeReply.Protection> each : protector.protections().entrySet()) {
       if (!each.getKey().equals(kept) && each.getValue().holders().contains(CopyHolds.SITE)) {
         protector.release(new Replica.Point(each.getKey(), 0, 0), CopyHolds.SITE);
@@ -194,7 +190,7 @@ public final class SiteAccess {
   }
 
   private Replica.Protector protector(Member member) throws IOException {
-    return Objects.requireNonNull(replica(member.name()).protector());
+    return replica(member.name()).protector();
   }
 
   private static Replica.Point point(Member member) {

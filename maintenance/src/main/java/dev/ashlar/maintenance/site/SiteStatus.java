@@ -6,7 +6,6 @@ import dev.ashlar.cli.command.JsonOutput;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ReplicaState;
@@ -50,7 +49,6 @@ public final class SiteStatus {
   private final long nowMs;
 
   public SiteStatus(AshlarFileSystem fs, long nowMs) throws AshlarException {
-    FeatureLevel.require(fs.featureLevel(), FeatureLevel.REPLICA_ROLES, "Listing the jobs");
     jobs = fs.snapshots().siteJobs();
     sides = fs.snapshots().replicas(0, "");
     Volumes all = SiteAccess.volumes(fs, RealWorld.INSTANCE, "ashlar replication");

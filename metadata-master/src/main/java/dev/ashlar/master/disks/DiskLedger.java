@@ -7,7 +7,6 @@ import dev.ashlar.master.state.table.DiskLedgerRow.KnownDrive;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import java.time.Duration;
@@ -137,7 +136,7 @@ public final class DiskLedger {
             .distinct()
             .limit(MAX_BATCH)
             .toArray();
-    return topology.level() < FeatureLevel.DISK_LEDGER || changed.size() + removed.length == 0
+    return changed.size() + removed.length == 0
         ? Optional.empty()
         : Optional.of(new LogCommand.UpdateLedger(changed, removed));
   }

@@ -11,7 +11,6 @@ import dev.ashlar.master.state.table.DiskLedgerRow;
 import dev.ashlar.master.state.table.SmartAcceptanceRow;
 import dev.ashlar.master.state.table.SmartAcceptanceRow.Accepted;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.DiskCondition;
 import dev.ashlar.protocol.internal.Drive;
@@ -69,7 +68,7 @@ public final class DiskRecordKeeper {
 
   /** Returns the commands that are needed and due. */
   public synchronized List<LogCommand> changes(Tables tables, Topology topology, long nowNs) {
-    if (nowNs - dueNs < 0 || topology.level() < FeatureLevel.DISK_RECORDS) {
+    if (nowNs - dueNs < 0) {
       return List.of();
     }
     dueNs = nowNs + DiskLedger.WRITE_INTERVAL.toNanos();

@@ -51,7 +51,7 @@ public record ChunkHealth(
     int left = Long.bitCount(available | absent);
     long partlyReadable = left < g.policy.k() ? partlyReadable(row, g, stored & ~available) : 0;
     boolean last = left == g.policy.k() && g.policy.m() > 0;
-    boolean forGood = g.salvages() && left < g.policy.k() && g.silentDisk(stored) == 0;
+    boolean forGood = left < g.policy.k() && g.silentDisk(stored) == 0;
     long salvageable = 0;
     long needed = 0;
     long possible = 0;

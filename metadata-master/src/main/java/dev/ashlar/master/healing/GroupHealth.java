@@ -9,7 +9,6 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.BlockKey;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -28,7 +27,6 @@ public final class GroupHealth {
   private final ClusterView view;
   private final LongPredicate inMaintenance;
   private SlotLimits limits = SlotLimits.NONE;
-  private boolean salvages;
 
   /** The state whose change invalidates earlier scan results for the group. */
   record Signature(
@@ -210,16 +208,6 @@ public final class GroupHealth {
       }
     }
     return 0;
-  }
-
-  /** Lets the blocks of undecodable chunks be salvaged, if the cluster's level allows that. */
-  GroupHealth atLevel(int level) {
-    salvages = level >= FeatureLevel.SALVAGE;
-    return this;
-  }
-
-  boolean salvages() {
-    return salvages;
   }
 
   /** Returns the number of slots whose member or replacement is readable. */

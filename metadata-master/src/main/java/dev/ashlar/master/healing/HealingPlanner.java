@@ -16,7 +16,6 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockKey;
-import dev.ashlar.protocol.FeatureLevel;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -192,7 +191,6 @@ public final class HealingPlanner {
     boolean settled = nowNs - firstNs >= GRACE_NS;
     Placement placement = new Placement(topology, view);
     List<GroupHealth> degraded = groupsNeedingHealing(topology, view, placement, nowNs);
-    degraded.forEach(g -> g.atLevel(t.level()));
     Map<Boolean, RebuildSpace> spaces = ration(placement, degraded);
     Function<RebuildTask, RebuildSpace> spaceOf =
         task -> Objects.requireNonNull(spaces.get(topology.isSsd(task.disk())));
@@ -425,7 +423,7 @@ public final class HealingPlanner {
     GroupHealth g =
         new GroupHealth(group, Counts.none(group.members().length), view, topology::inMaintenance);
     g.limit(limits.getOrDefault(group.id(), SlotLimits.NONE));
-    ChunkHealth h = ChunkHealth.of(row, LossRow.of(t, row), g.atLevel(t.level()));
+    ChunkHealth h = ChunkHealth.of(row, LossRow.of(t, row), g);
     return Chunks.has(h.rebuildable(), found.block().index())
         ? h.task(g, found.block().index(), rotation, found.purpose())
         : null;
@@ -477,16 +475,12 @@ public final class HealingPlanner {
       for (int i = 0; i < g.policy.width(); i++) {
         if (scanOf(g).purpose(i) == Purpose.DRAIN
             && Chunks.has(scanOf(g).tally().undecodable, i)
-            && (silent != 0 || !g.salvages())) {
+            && silent != 0) {
           blocked.putIfAbsent(
               g.group.members()[i],
-              silent != 0
-                  ? "a damaged block needs disk "
-                      + topology.diskName(silent)
-                      + ", which does not answer: bring it back, or give it up with 'ashlar disk fail'"
-                  : "a chunk has lost bytes, and moving the rest of it needs feature level "
-                      + FeatureLevel.SALVAGE
-                      + ": run 'ashlar upgrade'");
+              "a damaged block needs disk "
+                  + topology.diskName(silent)
+                  + ", which does not answer: bring it back, or give it up with 'ashlar disk fail'");
         }
       }
     }

@@ -32,8 +32,7 @@ public final class SalvagePlanner {
   public SalvagePlanner(Tables t, ChunkRow row, ClusterView view) {
     this.row = row;
     this.view = view;
-    group =
-        new GroupHealth(t.groupOf(row), Counts.none(row.roots().length), view).atLevel(t.level());
+    group = new GroupHealth(t.groupOf(row), Counts.none(row.roots().length), view);
     chunk = ChunkHealth.of(row, LossRow.of(t, row), group);
   }
 

@@ -7,7 +7,6 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.ReplicaStates;
 import dev.ashlar.master.state.tree.SiteJobTable;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Acknowledgement;
@@ -57,10 +56,8 @@ public final class UncoveredData {
   }
 
   private static List<String> find(Tables t, List<SiteJob> jobs, List<ReplicaState> sides) {
-    if (t.level() < FeatureLevel.REPLICA_ROLES
-        || (jobs.stream().noneMatch(job -> job.isInUse() && job.everyMs() > 0)
-            && sides.stream()
-                .noneMatch(side -> side.role() == Role.SOURCE && side.everyMs() > 0))) {
+    if ((jobs.stream().noneMatch(job -> job.isInUse() && job.everyMs() > 0)
+        && sides.stream().noneMatch(side -> side.role() == Role.SOURCE && side.everyMs() > 0))) {
       return List.of();
     }
     UncoveredData search = new UncoveredData(t, jobs, sides);

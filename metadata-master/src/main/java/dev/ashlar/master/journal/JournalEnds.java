@@ -37,23 +37,19 @@ record JournalEnds(ClusterView view, JournalRow journal, List<Answer<JournalEnd>
    */
   record Prefix(int records, String loss) {}
 
-  /**
-   * @param upgraded whether all chunk servers should report the condition of their logs
-   */
-  static JournalEnds fence(DiskCalls calls, JournalRow journal, boolean upgraded)
-      throws AshlarException {
+  static JournalEnds fence(DiskCalls calls, JournalRow journal) throws AshlarException {
     BlockToken token = calls.tokenFor(journal.id());
     var fences =
         Arrays.stream(journal.disks())
             .mapToObj(disk ->
                 calls.send(
                     disk, new ReplicaRequest.FenceJournal(disk, token), null, JournalEnd.class))
-            .map(fence -> upgraded ? fence.thenApply(end -> end.map(JournalEnds::checked)) : fence)
+            .map(fence -> fence.thenApply(end -> end.map(JournalEnds::checked)))
             .toList();
     return new JournalEnds(calls.view(), journal, calls.gather(fences, JournalEnds::areTrusted));
   }
 
-  /** A server of 0.5.0 calls its replica intact even after a restart. Its log reads as damaged. */
+  /** A replica whose log reads as damaged is never intact, whatever its server says. */
   private static Answer<JournalEnd> checked(Answer<JournalEnd> end) {
     return end.reply().log() == LogCondition.DAMAGED
         ? new Answer<>(end.disk(), new JournalEnd(end.reply().lastRecord(), false))

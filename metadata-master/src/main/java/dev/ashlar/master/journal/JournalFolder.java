@@ -13,7 +13,6 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.storage.JournalReader;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -52,8 +51,7 @@ record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placem
    * Returns the records that were published. With {@code acceptLoss}, unreadable ones are given up.
    */
   JournalEnds.Prefix fold(JournalRow journal, boolean acceptLoss) throws AshlarException {
-    boolean upgraded = metadata.level() >= FeatureLevel.FOLDS_ON_SERVERS;
-    JournalEnds ends = JournalEnds.fence(calls, journal, upgraded);
+    JournalEnds ends = JournalEnds.fence(calls, journal);
     InodeRow file = metadata.read(t -> t.inode(journal.inode()));
     if (file == null) {
       metadata.proposeAndWait(new JournalLogCommand.FinishFold(journal.id(), null));
@@ -63,7 +61,7 @@ record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placem
     List<CommittedChunk> chunks = new ArrayList<>();
     List<Edit> edits = new ArrayList<>();
     JournalFolded done = NOTHING;
-    boolean onServers = upgraded;
+    boolean onServers = true;
     while (done.end().records() < prefix.records()) {
       GroupRow group = placement.foldGroup(journal, Policies.of(file.attr().policy()));
       int needed = Policies.of(group.policy()).minimumBlocks();
@@ -107,7 +105,7 @@ record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placem
                     done.size(),
                     done.modifiedNs(),
                     chunks.subList(1, chunks.size()))));
-    if (upgraded && !onServers) {
+    if (!onServers) {
       LOG.warn(
           "The chunk servers could not fold journal {}, so the leader copied its data",
           Long.toHexString(journal.id()));

@@ -12,7 +12,6 @@ import dev.ashlar.master.state.AlertTables.TargetRow;
 import dev.ashlar.master.state.Roster;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.internal.Event;
 import dev.ashlar.protocol.internal.NotifyTarget;
@@ -49,7 +48,6 @@ public final class AlertService {
 
   /** May wait for the log. */
   public Message answer(AlertRequest request) throws AshlarException {
-    requireEvents();
     return switch (request) {
       case AlertRequest.ListEvents m -> {
         int limit = Math.clamp(m.limit(), 1, AlertRequest.ListEvents.MAX_LIMIT);
@@ -65,8 +63,6 @@ public final class AlertService {
         yield store(m.target(), new AlertCommand.AddTarget(m.target()));
       }
       case AlertRequest.ConfigureTarget m -> {
-        FeatureLevel.require(
-            metadata.level(), FeatureLevel.TARGET_OPTIONS, "A format, token, sender or ping");
         yield store(m.target(), new AlertCommand.ConfigureTarget(m.target()));
       }
       case AlertRequest.ListFailures _ -> new AlertReply.Failures(board.failures());
@@ -96,7 +92,6 @@ public final class AlertService {
                       disks.acknowledgements().stream())
                   .toList());
       case AlertRequest.NameCluster m -> {
-        FeatureLevel.require(metadata.level(), FeatureLevel.CLUSTER_NAME, "Naming the cluster");
         requireValid(ClusterName.fault(m.name()));
         yield metadata.proposeAndWait(new AlertCommand.NameCluster(m.name()));
       }
@@ -115,10 +110,6 @@ public final class AlertService {
     return read(t -> status(t, t.find(target).stream().toList()));
   }
 
-  private void requireEvents() throws AshlarException {
-    FeatureLevel.require(metadata.level(), FeatureLevel.EVENTS, "Keeping events and notifications");
-  }
-
   private static void requireValid(String fault) throws AshlarException {
     if (!fault.isEmpty()) {
       throw new AshlarException(ErrorCode.INVALID, fault);
@@ -130,7 +121,6 @@ public final class AlertService {
     if (!given.code().equals(Acknowledgement.DATA_NOT_COPIED)) {
       return List.of(given);
     }
-    FeatureLevel.require(metadata.level(), FeatureLevel.REPLICA_ROLES, given.code());
     if (!given.path().isEmpty()) {
       return List.of(given);
     }
@@ -164,7 +154,6 @@ public final class AlertService {
 
   private AlertReply.Dispatch dispatch(PollDeliveries poll, @Nullable PeerIdentity peer)
       throws AshlarException {
-    requireEvents();
     List<Notifier> all = notifiers();
     Notifier sender =
         all.stream()

@@ -11,7 +11,6 @@ import dev.ashlar.master.state.table.BackupPins.Release;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.message.MasterReply;
@@ -26,7 +25,6 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -57,9 +55,6 @@ public final class BackupService {
   private volatile boolean spaceWanted;
   private volatile long releasedNs;
 
-  /** The last release below {@link FeatureLevel#PIN_RELEASES}, where the log cannot record it. */
-  private volatile @Nullable Release unrecordedRelease;
-
   BackupService(Metadata metadata, BooleanSupplier readOnly, LongSupplier trustedMs) {
     this.metadata = metadata;
     this.trustedMs = trustedMs;
@@ -69,7 +64,7 @@ public final class BackupService {
     releasedNs = world.nanoTime() - RELEASE_WAIT_NS;
   }
 
-  /** Reads a page. A cluster that is read-only or not fully upgraded is backed up without a pin. */
+  /** Reads a page. A cluster that is read-only is backed up without a pin. */
   public RecoveryReply.BackupPage read(RecoveryRequest.ReadBackup request, BackupSource source)
       throws AshlarException {
     long backup = request.backup();
@@ -90,9 +85,7 @@ public final class BackupService {
   }
 
   private boolean canPin() {
-    return !readOnly.getAsBoolean()
-        && metadata.level() >= FeatureLevel.PINNED_BACKUPS
-        && metadata.read(t -> t.unmigratedChunks(1)) == 0;
+    return !readOnly.getAsBoolean();
   }
 
   private List<Pin> pins() {
@@ -137,9 +130,8 @@ public final class BackupService {
 
   /** Drops the backups that earlier releases have left on the disks. */
   void dropReplaced(long archivedIndex) {
-    if (metadata.level() >= FeatureLevel.ARCHIVE_ONLY
-        && metadata.read(BackupCommands::stored).stream()
-            .anyMatch(backup -> backup.info().index() < archivedIndex)) {
+    if (metadata.read(BackupCommands::stored).stream()
+        .anyMatch(backup -> backup.info().index() < archivedIndex)) {
       var _ = metadata.propose(new BackupLogCommand.DropDiskBackups(archivedIndex));
     }
   }
@@ -184,12 +176,7 @@ public final class BackupService {
 
   private void release(Pin pin) {
     LOG.warn("{}", releaseMessage(pin.createdNs()));
-    if (metadata.level() >= FeatureLevel.PIN_RELEASES) {
-      var _ = metadata.propose(new BackupLogCommand.ReleasePin(pin.backup()));
-    } else {
-      unrecordedRelease = pin.releasedAt(world.wallNs());
-      var _ = metadata.propose(new BackupLogCommand.EndPin(pin.backup()));
-    }
+    var _ = metadata.propose(new BackupLogCommand.ReleasePin(pin.backup()));
   }
 
   private static String releaseMessage(long backupNs) {
@@ -209,8 +196,7 @@ public final class BackupService {
   List<Problem> healthReasons(boolean archived) {
     List<Problem> reasons = new ArrayList<>();
     RecoveryReply.Protection protection = protection();
-    Release release =
-        metadata.read(t -> Optional.ofNullable(Release.last(t))).orElse(unrecordedRelease);
+    Release release = metadata.read(t -> Optional.ofNullable(Release.last(t))).orElse(null);
     if (release != null
         && isMissed(release, protection)
         && (!archived || world.wallNs() - release.releasedNs() < RELEASE_WARNING_NS)) {

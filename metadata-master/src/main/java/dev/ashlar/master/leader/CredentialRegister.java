@@ -3,7 +3,6 @@ package dev.ashlar.master.leader;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.AccessCommand;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.text.SafeText;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.SecurityReply;
@@ -102,10 +101,7 @@ public final class CredentialRegister {
 
   /** Stores some of the noted credentials. Only one command is under way, so the bound holds. */
   void run() {
-    if (unsaved.isEmpty()
-        || !proposal.isDone()
-        || metadata.level() < FeatureLevel.TENANT_GUARDS
-        || !metadata.storeFull().isEmpty()) {
+    if (unsaved.isEmpty() || !proposal.isDone() || !metadata.storeFull().isEmpty()) {
       return;
     }
     List<SeenCredential> batch = unsaved.values().stream().limit(MAX_PER_COMMAND).toList();

@@ -24,7 +24,6 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.internal.DiskCondition;
 import dev.ashlar.protocol.internal.DiskDetails;
@@ -139,8 +138,6 @@ public final class DiskLedgerService {
     if (arguments.size() != 1) {
       throw new AshlarException(ErrorCode.INVALID, "Wrong number of arguments for disk-clear");
     }
-    FeatureLevel.require(
-        metadata.level(), FeatureLevel.DISK_RECORDS, "Clearing the errors of a disk");
     Topology topology = metadata.reload();
     String target = arguments.getFirst();
     List<String> lines = new ArrayList<>();
@@ -164,8 +161,6 @@ public final class DiskLedgerService {
 
   /** Accepts a SMART warning as it is now, or withdraws that. Waits for the log. */
   void acknowledge(Acknowledgement request, boolean undo) throws AshlarException {
-    FeatureLevel.require(
-        metadata.level(), FeatureLevel.DISK_RECORDS, "Acknowledging a SMART warning");
     Set<Long> disks =
         request.path().isEmpty()
             ? metadata.reload().disks().keySet()

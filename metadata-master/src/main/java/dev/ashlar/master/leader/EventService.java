@@ -7,7 +7,6 @@ import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.AlertCommand;
 import dev.ashlar.master.state.AlertTables;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Event;
 import java.util.ArrayList;
@@ -80,7 +79,7 @@ public final class EventService {
     Event event = Event.of(metadata.world().wallMs(), kind, actor, text);
     return metadata
         .propose(
-            routine && metadata.level() >= FeatureLevel.ROUTINE_EVENTS
+            routine
                 ? new AlertCommand.AppendRoutineEvent(event)
                 : new AlertCommand.AppendEvents(List.of(event)))
         .handle((_, failure) -> failure == null);

@@ -53,11 +53,12 @@ public final class HeartbeatHandler {
 
   /** Processes a chunk server's heartbeat and returns its tasks, keys and other instructions. */
   public MasterReply.Orders handle(Heartbeat h) throws AshlarException {
+    leader.content().heard(h);
     leader.rollback().inspect(h);
     // Record the clock first, so that it is known by the time that the server counts as present.
     leader.clock().record("chunk server " + h.server(), h.host(), h.clockMs());
     leader.storage().recordServer(h.server(), h.encrypted());
-    leader.processes().recordServer(false, h.server(), Release.of(h.release(), h.featureLevel()));
+    leader.processes().recordServer(false, h.server(), Release.of(h.release()));
     Topology topology = metadata.topology();
     leader.liveness().topology(topology);
     LivenessTracker.HeartbeatResult heard =
@@ -71,7 +72,6 @@ public final class HeartbeatHandler {
       heard.commands().stream().filter(topology.lifecycle()::admits).forEach(this::proposeOnce);
     }
     leader.ledger().record(h, topology);
-    leader.content().heard(h);
     leader.reports().invalidateVerifications(h.bad());
     h.results().forEach(dispatcher::result);
     dispatcher.failUnlisted(h.server(), h.beat(), h.tasks());

@@ -14,7 +14,6 @@ import dev.ashlar.master.state.AlertTables;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.TimeSeriesTable;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Event;
 import dev.ashlar.protocol.internal.capacity.CapacityForecast;
 import dev.ashlar.protocol.internal.capacity.HistoryPeriod;
@@ -89,9 +88,7 @@ public final class HistoryService {
     long currentMs = FINEST.stepStartMs(clockMs.getAsLong());
     if (currentMs != intervalMs && knowsCapacity()) {
       HistoryPoint point = measure(intervalMs, traffic.takeTotals(), holders());
-      if (isEnabled()) {
-        writer.add(point);
-      }
+      writer.add(point);
       intervalMs = currentMs;
       intervalStartNs = nowNs;
       rebuiltBeforeInterval += point.rebuiltBytes();
@@ -104,10 +101,6 @@ public final class HistoryService {
       return CompletableFuture.completedFuture(false);
     }
     return metadata.propose(command).handle((reply, _) -> reply instanceof MasterReply.Done);
-  }
-
-  private boolean isEnabled() {
-    return metadata.level() >= FeatureLevel.CLUSTER_HISTORY;
   }
 
   /** A new leader does not know the free space until the servers have reported. */
@@ -175,13 +168,11 @@ public final class HistoryService {
   }
 
   public synchronized MonitorReply.History history(HistoryPeriod period) throws AshlarException {
-    FeatureLevel.require(metadata.level(), FeatureLevel.CLUSTER_HISTORY, "The history");
     long nowMs = clockMs.getAsLong();
     return new MonitorReply.History(nowMs, points(period, nowMs, holders()));
   }
 
   public MonitorReply.Forecasts forecasts() throws AshlarException {
-    FeatureLevel.require(metadata.level(), FeatureLevel.CLUSTER_HISTORY, "The forecast");
     return new MonitorReply.Forecasts(forecasts(metadata.topology()));
   }
 
@@ -198,9 +189,6 @@ public final class HistoryService {
   }
 
   List<Problem> healthReasons(Topology topology) {
-    if (!isEnabled()) {
-      return List.of();
-    }
     List<String> open =
         metadata.read(t -> new AlertTables(t).openProblems()).stream().map(Event::code).toList();
     return forecasts(topology).stream()

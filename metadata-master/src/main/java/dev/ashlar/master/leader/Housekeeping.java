@@ -66,6 +66,7 @@ final class Housekeeping {
           new ContentLogCommand.InitAtLevel(
               new LogCommand.InitCluster(nonZero(), config.policy(), keyId(), secret()),
               FeatureLevel.LATEST));
+      metadata.proposeAndWait(new ContentLogCommand.CountUsage());
     }
     if (metadata.reload().keys().isEmpty()) { // the backups on the disks have none
       metadata.proposeAndWait(new LogCommand.AddTokenKey(keyId(), secret()));
@@ -126,7 +127,7 @@ final class Housekeeping {
 
   private void recordPeakCapacity(Topology topology, ClusterView view) {
     PeakCapacity peak = NominalCapacity.peak(topology, view);
-    if (topology.level() >= FeatureLevel.CLIENT_SHARE && !peak.equals(topology.peak())) {
+    if (!peak.equals(topology.peak())) {
       var _ = metadata.propose(new LogCommand.SetPeakCapacity(peak));
     }
   }

@@ -143,8 +143,7 @@ public final class Leader {
             toMasters,
             master -> {
               clusterClock.record("master " + master.name(), "", master.clockMs());
-              processes.recordServer(
-                  true, master.name(), Release.of(master.release(), master.featureLevel()));
+              processes.recordServer(true, master.name(), Release.of(master.release()));
               storage.recordMaster(
                   master.name(),
                   master.encrypted(),

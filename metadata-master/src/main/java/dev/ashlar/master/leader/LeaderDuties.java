@@ -73,11 +73,11 @@ record LeaderDuties(
             () -> leader.archive().run(() -> isShortOfSpace(topology)),
             leader.archive()::progress));
 
-    jobs.runDuty("extents", () -> contentMaintenance.run(!leader.rollback().held()));
     if (leader.rollback().held()) {
       jobs.runDuty("redundancy-survey", () -> leader.healing().survey(topology));
       return; // the remaining duties move or delete data
     }
+    jobs.runDuty("extents", contentMaintenance::run);
     jobs.runDuty("large-commands", metadata.continuations()::run);
     jobs.runDuty(
         "leases",

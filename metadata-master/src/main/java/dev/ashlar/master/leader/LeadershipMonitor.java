@@ -2,6 +2,7 @@ package dev.ashlar.master.leader;
 
 import dev.ashlar.master.backup.ScratchStores;
 import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.migration.Migrator;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterIdentity;
@@ -15,9 +16,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Follows this master's Raft role. It creates a {@link Leader} when the master wins an election,
- * runs the leader's duties on the duty thread (twice a second and on request), and discards it when
- * the term ends.
+ * Follows this master's Raft role. It creates a {@link Leader} when the master has won an election
+ * and migrated the metadata, runs the leader's duties on the duty thread (twice a second and on
+ * request), and discards it when the term ends.
  */
 public final class LeadershipMonitor implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LeadershipMonitor.class);
@@ -33,6 +34,7 @@ public final class LeadershipMonitor implements AutoCloseable {
   private final RpcSender toMasters;
   private final RpcSender toServers;
   private final ScratchStores scratch;
+  private final Migrator migrator;
   private final World world;
 
   private final PauseDetector pauseDetector;
@@ -53,7 +55,9 @@ public final class LeadershipMonitor implements AutoCloseable {
       Metadata metadata,
       RpcSender toMasters,
       RpcSender toServers,
-      ScratchStores scratch) {
+      ScratchStores scratch,
+      Migrator migrator) {
+    this.migrator = migrator;
     this.scratch = scratch;
     this.toMasters = toMasters;
     this.toServers = toServers;
@@ -72,6 +76,10 @@ public final class LeadershipMonitor implements AutoCloseable {
     linkThread.repeat(
         LinkWatch.INTERVAL, new LinkWatch(metadata, links, toMasters, this::leader)::round);
     dutyThread.every(ROLE_POLL, this::runDutiesIfDue);
+  }
+
+  public Migrator migrator() {
+    return migrator;
   }
 
   public LinkSurvey links() {
@@ -119,7 +127,7 @@ public final class LeadershipMonitor implements AutoCloseable {
       l.archive().close();
       LOG.info("Master {} is no longer the leader (term {})", config.name(), l.term());
     }
-    if (isLeader && leader == null) {
+    if (isLeader && leader == null && migrator.advance()) {
       leader =
           new Leader(
               term,

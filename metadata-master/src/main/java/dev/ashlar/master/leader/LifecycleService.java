@@ -16,7 +16,6 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.text.ByteSize;
 import dev.ashlar.protocol.internal.text.ShellWords;
@@ -101,7 +100,6 @@ public final class LifecycleService {
     if (request.action().equals("default-policy")) {
       return setDefaultPolicy(arguments.getFirst());
     }
-    FeatureLevel.require(metadata.level(), FeatureLevel.EXTENTS, "Managing servers and disks");
     LifecycleActions.Decision decision =
         metadata.read(t -> decide(new LifecycleActions(t, view, force), request));
     metadata.proposeAndWait(

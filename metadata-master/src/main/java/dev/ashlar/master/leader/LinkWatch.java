@@ -4,7 +4,6 @@ import dev.ashlar.master.health.BlockedPorts;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MonitorReply.Link;
 import dev.ashlar.protocol.message.MonitorReply.Links;
@@ -70,9 +69,6 @@ final class LinkWatch {
     Leader leader = leaders.get();
     if (leader == null && !metadata.replicator().leader().isEmpty()) {
       return LEADERLESS_INTERVAL;
-    }
-    if (metadata.level() < FeatureLevel.LINK_SURVEYS) {
-      return INTERVAL;
     }
     if (leader == null) {
       var _ = survey.run(); // shows a leader that cannot connect to this master that it runs

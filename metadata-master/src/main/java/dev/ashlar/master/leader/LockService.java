@@ -17,7 +17,6 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.state.tree.ReplicaStates;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -138,10 +137,7 @@ public final class LockService {
       }
       case ObjectCommand.SetBucketLock m -> {
         // A copy stores its source's term for the failback. Each lock is cut to the maximum.
-        if (!metadata.read(
-            t ->
-                t.level() >= FeatureLevel.TENANT_GUARDS
-                    && ReplicaStates.copies(t).contains(Inodes.path(t, m.bucket())))) {
+        if (!metadata.read(t -> ReplicaStates.copies(t).contains(Inodes.path(t, m.bucket())))) {
           requireAllowed(m.retention().mode(), m.retention().termMs(), false);
         }
         refreshClock(requireReading()); // for the commits that pass before this one is applied
@@ -186,7 +182,7 @@ public final class LockService {
     clocks.read().ifPresent(this::refreshClock);
     MaxLock max =
         new MaxLock(maxTermMs(), Math.min(maxTermMs(), timing.maxLimitedLock().toMillis()));
-    if (metadata.read(t -> t.level() >= FeatureLevel.TENANT_GUARDS && !MaxLock.of(t).equals(max))
+    if (metadata.read(t -> !MaxLock.of(t).equals(max))
         && metadata.propose(new ContentLogCommand.SetMaxLock(max)).isCompletedExceptionally()) {
       throw new Refusal(ErrorCode.RETRY, "The leader cannot store the longest term of locks");
     }

@@ -4,7 +4,6 @@ import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.DiskSite;
-import dev.ashlar.protocol.FeatureLevel;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -18,8 +17,6 @@ record ReplicatedSites(Metadata metadata, Consumer<LogCommand> proposer)
 
   @Override
   public void put(DiskSite site) {
-    if (metadata.level() >= FeatureLevel.EXTENTS) {
-      proposer.accept(new LogCommand.SetDiskSite(site));
-    }
+    proposer.accept(new LogCommand.SetDiskSite(site));
   }
 }

@@ -13,7 +13,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.DecodeException;
@@ -163,10 +162,7 @@ public final class RollbackGuard {
     long changes = metadata.changes();
     long now = metadata.world().nanoTime();
     boolean due = changes != checkpointedChanges || checkpoint.isCompletedExceptionally();
-    if (due
-        && checkpoint.isDone()
-        && now - checkpointNs >= CHECKPOINT_INTERVAL_NS
-        && metadata.level() > FeatureLevel.INITIAL) {
+    if (due && checkpoint.isDone() && now - checkpointNs >= CHECKPOINT_INTERVAL_NS) {
       checkpointedChanges = changes;
       checkpointNs = now;
       checkpoint = checkpoint();
@@ -251,7 +247,6 @@ public final class RollbackGuard {
     if (!held()) {
       return "The cluster is not read-only: there is nothing to accept";
     }
-    FeatureLevel.require(metadata.level(), FeatureLevel.EXTENTS, "Accepting older metadata");
     long highest =
         ahead.values().stream()
             .mapToLong(e -> Math.max(e.highestChunk, e.stamp.nextChunk()))

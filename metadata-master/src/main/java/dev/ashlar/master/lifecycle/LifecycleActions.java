@@ -19,7 +19,6 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.text.ShellWords;
@@ -165,8 +164,7 @@ public final class LifecycleActions {
 
   /** The drain of an ailing disk, if the others have room and survive the same losses after it. */
   public Optional<Decision> evacuateDisk(long disk) {
-    if (topology.level() < FeatureLevel.EVACUATION
-        || lifecycle.draining(disk)
+    if (lifecycle.draining(disk)
         || !MovePlanner.forecastDrain(topology, view, Set.of(disk), MAX_FILL_BY_EVACUATION)
             .equals(MovePlanner.DrainForecast.HARMLESS)) {
       return Optional.empty();

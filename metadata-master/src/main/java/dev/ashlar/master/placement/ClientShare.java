@@ -2,7 +2,6 @@ package dev.ashlar.master.placement;
 
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.state.table.Rows.DiskRow;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import java.util.List;
 import java.util.function.LongUnaryOperator;
@@ -77,7 +76,7 @@ public final class ClientShare {
     long promised = NominalCapacity.usable(main, figures.freeBytes()) / 3;
     long fillable = (long) ((1 - SLACK) * remaining);
     lean = LeanCode.fitting(nominal.dataByPolicy(main), promised, fillable, serving.size(), main);
-    if (topology.level() >= FeatureLevel.CLIENT_SHARE && lacksHardware()) {
+    if (lacksHardware()) {
       long toOverwrite = lean.overwriteBytes(topology, view, serving.size());
       shortageBytes = shortage(remaining, toOverwrite);
       double slack = SLACK * remaining + OPEN_WRITE_BYTES_PER_DISK * serving.size();

@@ -3,7 +3,6 @@ package dev.ashlar.master.placement;
 import static dev.ashlar.master.placement.NominalCapacity.raw;
 import static dev.ashlar.master.placement.NominalCapacity.usable;
 
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 
@@ -23,7 +22,7 @@ final class FreeSpace {
             ? policy
             : Narrowing.withFullParity(placement, policy).orElse(policy);
     long direct = capacity.usableFree(code);
-    if (topology.level() < FeatureLevel.EXTENTS || topology.disks().size() < policy.width()) {
+    if (topology.disks().size() < policy.width()) {
       return direct;
     }
     ClientShare share = placement.share();

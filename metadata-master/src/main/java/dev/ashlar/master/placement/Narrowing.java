@@ -6,7 +6,6 @@ import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
@@ -56,8 +55,7 @@ public final class Narrowing {
 
   /** A stand-in must survive one loss if the policy does. */
   static boolean isPossible(Placement placement, Policy policy) {
-    return placement.topology().level() >= FeatureLevel.EXTENTS
-        && placement.topology().disks().size() >= policy.width()
+    return placement.topology().disks().size() >= policy.width()
         && placement.loads().eligible().size() > Math.min(1, policy.m());
   }
 

@@ -5,7 +5,6 @@ import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.MasterReply;
@@ -85,8 +84,7 @@ public final class NominalCapacity {
         disks.stream().filter(this::isServing).mapToLong(DiskRow::capacityBytes).sum();
     registeredCapacity = disks.stream().mapToLong(DiskRow::capacityBytes).sum();
     long peak = topology.peak().bytes(ssd);
-    if (topology.level() >= FeatureLevel.CLIENT_SHARE
-        && topology.peak().equals(PeakCapacity.UNKNOWN)) {
+    if (topology.peak().equals(PeakCapacity.UNKNOWN)) {
       // Before the first record, a failed disk without data may have been replaced long ago.
       peak =
           disks.stream()

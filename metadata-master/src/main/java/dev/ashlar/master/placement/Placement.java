@@ -5,7 +5,6 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import java.util.ArrayList;
@@ -387,7 +386,7 @@ public final class Placement {
   /** Whether free space would make the policy, or a narrower code, writable. */
   public boolean hasDisksFor(Policy policy) {
     List<Long> inService = inService();
-    if (topology.level() >= FeatureLevel.EXTENTS && topology.disks().size() >= policy.width()) {
+    if (topology.disks().size() >= policy.width()) {
       return inService.size() > Math.min(1, policy.m());
     }
     return inService.size() >= policy.width()

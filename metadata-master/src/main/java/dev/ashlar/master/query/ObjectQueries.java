@@ -8,7 +8,6 @@ import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
@@ -29,7 +28,6 @@ public record ObjectQueries(Tables t) {
   private static final int MAX_XATTRS = 10;
 
   public MasterReply answer(ObjectRequest request) {
-    t.requireLevel(FeatureLevel.OBJECTS, "Object storage");
     return switch (request) {
       case ObjectRequest.Find m -> find(m, null, 0).found();
       case ObjectRequest.ResolveObject m -> find(m.find(), m.version(), Long.MAX_VALUE);
@@ -57,7 +55,6 @@ public record ObjectQueries(Tables t) {
    */
   public ObjectReply.ResolvedObject find(
       ObjectRequest.Find m, @Nullable String version, long maxLockMs) {
-    t.requireLevel(FeatureLevel.OBJECTS, "Object storage");
     long bucket = KeyPath.bucket(t, m, _ -> {});
     if (bucket == 0) {
       return new ObjectReply.ResolvedObject(

@@ -8,15 +8,12 @@ import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.access.SessionOwners;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.rpc.RpcRequest;
-import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import org.jspecify.annotations.Nullable;
 
@@ -42,7 +39,7 @@ final class Authorizer {
     }
   }
 
-  /** On the leader: checks the feature level and the session that a query names. */
+  /** On the leader: checks the session that a query names. */
   static void checkSession(RpcRequest r, MasterRequest request, Metadata metadata)
       throws AshlarException {
     PeerIdentity peer = r.identity();
@@ -50,28 +47,10 @@ final class Authorizer {
       return;
     }
     Caller caller = Caller.of(peer);
-    int level =
-        metadata.read(t -> {
-          SessionOwners.check(t, caller, request);
-          return t.level();
-        });
-    if ((caller.isRestricted() || peer.readOnly()) && level < FeatureLevel.JOURNAL) {
-      // Not UNSUPPORTED_VERSION, which makes clients try the requests of older masters.
-      throw new AshlarException(
-          ErrorCode.PERMISSION,
-          FeatureLevel.tooLow(level, FeatureLevel.JOURNAL, "A credential with limits"));
-    }
-    if (peer.role() == IdentityRole.REPLICATION && level < FeatureLevel.REPLICA_ROLES) {
-      throw new AshlarException(
-          ErrorCode.PERMISSION,
-          FeatureLevel.tooLow(level, FeatureLevel.REPLICA_ROLES, "The replication role"));
-    }
-    if (!peer.groups().isEmpty() && level < FeatureLevel.POSIX_PERMISSIONS) {
-      throw new AshlarException(
-          ErrorCode.PERMISSION,
-          FeatureLevel.tooLow(
-              level, FeatureLevel.POSIX_PERMISSIONS, "A credential with supplementary groups"));
-    }
+    metadata.read(t -> {
+      SessionOwners.check(t, caller, request);
+      return null;
+    });
   }
 
   /** The leases among {@code epochs} that this request may extend. */
@@ -103,9 +82,9 @@ final class Authorizer {
   }
 
   /** Adds the sender to a command, so that the state machine can check it. */
-  static LogCommand attribute(RpcRequest r, LogCommand.ClientCommand command, Metadata metadata) {
+  static LogCommand attribute(RpcRequest r, LogCommand.ClientCommand command) {
     PeerIdentity peer = r.identity();
-    return peer == null || (restricted(r) == null && metadata.level() < FeatureLevel.JOURNAL)
+    return peer == null
         ? command
         : new AccessCommand.Authenticated(Caller.of(peer), command, peer.role());
   }

@@ -6,7 +6,6 @@ import dev.ashlar.master.state.QueryFootprint;
 import dev.ashlar.master.state.QueryFootprint.Content;
 import dev.ashlar.master.state.access.PrivateFiles;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Privilege;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
@@ -37,9 +36,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
   /** The guard for the sender of a request; null if it needs none. */
   static @Nullable BackupGuard of(RpcRequest r, Metadata metadata) {
     PeerIdentity peer = r.identity();
-    return peer == null
-            || !Privilege.READ_ALL.isGrantedTo(peer)
-            || metadata.level() < FeatureLevel.PINNED_BACKUPS
+    return peer == null || !Privilege.READ_ALL.isGrantedTo(peer)
         ? null
         : new BackupGuard(metadata, peer);
   }

@@ -10,7 +10,6 @@ import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.master.state.tree.SnapshotSpace;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
@@ -169,9 +168,7 @@ record CommandPreparer(
    * it read and replace bytes that other files share.
    */
   private Command withFreshChunks(Command command, boolean restricted) {
-    return command instanceof Command.Allocate m
-            && (restricted
-                || (request.identity() != null && metadata.level() >= FeatureLevel.GUARDS))
+    return command instanceof Command.Allocate m && (restricted || (request.identity() != null))
         ? new Command.Allocate(
             m.inode(), m.epoch(), m.first(), m.count(), true, m.avoidGroups(), m.groups())
         : command;

@@ -41,6 +41,10 @@ record MasterAdministration(MasterConfig config, Metadata metadata, PeerClient o
     return a.action().equals("snapshot");
   }
 
+  static boolean removes(Administer a) {
+    return a.action().equals("remove-master");
+  }
+
   /**
    * @return a message for the operator
    */
@@ -167,7 +171,7 @@ record MasterAdministration(MasterConfig config, Metadata metadata, PeerClient o
           ErrorCode.INVALID, "A Raft address is written HOST:PORT, not '" + raftAddress + "'");
     }
     Introduced i = waitForJoiner(name, clientAddress);
-    if (Math.max(FeatureLevel.INITIAL, i.featureLevel()) < metadata.level()) {
+    if (i.featureLevel() < metadata.level()) {
       throw new AshlarException(
           ErrorCode.UNSUPPORTED_VERSION,
           "Master "

@@ -8,6 +8,7 @@ import dev.ashlar.master.leader.ClusterStatusBuilder;
 import dev.ashlar.master.leader.LeadershipMonitor;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.leader.metadata.StateApplier;
+import dev.ashlar.master.migration.Migrator;
 import dev.ashlar.master.raft.FatalHandler;
 import dev.ashlar.master.raft.RaftSetup;
 import dev.ashlar.master.raft.Replicator;
@@ -123,12 +124,14 @@ record MasterNode(
       World world,
       @Nullable AppliedChanges applied) {
     Metadata metadata = new Metadata(replicator, store, world, applied);
+    MasterAdministration administration = new MasterAdministration(config, metadata, others);
+    Migrator migrator = new Migrator(metadata, administration::supportedLevel);
     return new MasterNode(
         replicator,
         metadata,
-        new LeadershipMonitor(config, identity, metadata, toMasters, toServers, scratch),
+        new LeadershipMonitor(config, identity, metadata, toMasters, toServers, scratch, migrator),
         new ClusterStatusBuilder(config, metadata),
-        new MasterAdministration(config, metadata, others),
+        administration,
         new LongActions(world, toMasters),
         new BackupSource(store));
   }

@@ -190,7 +190,7 @@ final class MasterRequestHandler implements RpcHandler {
       return;
     }
     if (leader == null) {
-      notLeader(r, node);
+      answerWithoutLeader(r, request, node);
       return;
     }
     if (sender != null
@@ -266,6 +266,17 @@ final class MasterRequestHandler implements RpcHandler {
       default ->
           afterReadBarrier(
               r, node, leader, () -> permittedAnswer(r, unwrap(request), node, leader));
+    }
+  }
+
+  private void answerWithoutLeader(RpcRequest r, MasterRequest request, MasterNode node) {
+    AshlarException migrating = node.leadership().migrator().refusal().orElse(null);
+    if (migrating == null) {
+      notLeader(r, node);
+    } else if (request instanceof MasterRequest.Administer a && MasterAdministration.removes(a)) {
+      administer(r, a, node); // the migration may be waiting for a master that is gone
+    } else {
+      r.fail(migrating);
     }
   }
 
@@ -428,8 +439,7 @@ final class MasterRequestHandler implements RpcHandler {
         Authorizer.attribute(
             r,
             new LogCommand.ClientCommand(
-                s.client(), s.seq(), s.ackedBelow(), logged, metadata.noSpace(filled)),
-            metadata);
+                s.client(), s.seq(), s.ackedBelow(), logged, metadata.noSpace(filled)));
     var _ =
         leader
             .archive()

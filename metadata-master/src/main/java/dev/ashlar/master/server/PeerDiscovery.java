@@ -3,7 +3,6 @@ package dev.ashlar.master.server;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MonitorReply.PeerAddresses;
@@ -145,10 +144,6 @@ final class PeerDiscovery {
       Introduced other = client.introduce(address, incarnation);
       if (!other.raftGroup().equals(group)) {
         return null;
-      }
-      if (other.featureLevel() < FeatureLevel.EVENTS) { // it would log each announcement
-        announced.remove(other.name());
-        return new PeerAddresses(group, other.name(), "", "", List.of());
       }
       return client.announce(
           address, new AnnounceMaster(group, config.name(), config.clientAddress(), missing));

@@ -1,10 +1,8 @@
 package dev.ashlar.master.health;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertNull;
 
 import dev.ashlar.protocol.internal.ClientProcess;
-import dev.ashlar.protocol.internal.process.Release;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.LongStream;
@@ -34,12 +32,5 @@ final class ProcessBoardTest {
     report(9_999, "");
     assertEquals(51, board.list().clients().size());
     assertEquals(9_999, board.list().clients().getLast().pid());
-  }
-
-  @Test
-  void olderServerIsKnownByItsFeatureLevel() {
-    board.recordServer(false, "host1", Release.of("", 5));
-    assertEquals("0.5.0", board.list().release(false, "host1"));
-    assertNull(board.list().release(true, "host1"));
   }
 }

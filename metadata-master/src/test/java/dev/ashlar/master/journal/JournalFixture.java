@@ -23,7 +23,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
@@ -217,9 +216,8 @@ final class JournalFixture {
         });
   }
 
-  /** Acts as a chunk server. One of a level before 6 may not know the request. */
+  /** Acts as a chunk server. */
   private CompletableFuture<RpcReply> fold(String address, ChunkRequest.FoldJournal request) {
-    assertTrue(metadata.level() >= FeatureLevel.FOLDS_ON_SERVERS);
     RpcSender peers =
         (to, read, none, _) ->
             isolated.contains(Long.parseLong(address))

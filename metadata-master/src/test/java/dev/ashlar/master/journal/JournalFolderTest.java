@@ -235,16 +235,6 @@ class JournalFolderTest {
   }
 
   @Test
-  void oldServerIsBelievedBeforeTheUpgrade() throws Exception {
-    j = new JournalFixture(5);
-    writeThreeRecords();
-    become("running DOWN DOWN");
-    j.replicas.getFirst().restartAsOldServer(3);
-    j.fold(false);
-    assertFolded();
-  }
-
-  @Test
   void lossNamesTheReplicasThatDoNotAnswer() throws Exception {
     writeThreeRecords();
     become("droppedTail droppedTail DOWN");
@@ -313,23 +303,19 @@ class JournalFolderTest {
     assertFolded();
   }
 
-  @ParameterizedTest
-  @ValueSource(ints = {5, 6})
-  void dataPassesThroughTheLeaderOnlyBeforeTheUpgrade(int level) throws Exception {
-    j = new JournalFixture(level);
+  @Test
+  void dataBypassesTheLeader() throws Exception {
     for (int i = 0; i < 3; i++) {
       j.fsync(i * 1_000_000, 2_000_000);
     }
     j.killWriter();
     j.fold(false);
     assertFolded();
-    assertEquals(level < FeatureLevel.FOLDS_ON_SERVERS, j.leaderBytes > 0);
+    assertEquals(0, j.leaderBytes);
   }
 
-  @ParameterizedTest
-  @ValueSource(ints = {5, 6})
-  void unreadableRecordStopsTheFoldAndSalvageKeepsThoseBeforeIt(int level) throws Exception {
-    j = new JournalFixture(level);
+  @Test
+  void unreadableRecordStopsTheFoldAndSalvageKeepsThoseBeforeIt() throws Exception {
     for (int i = 0; i < 3; i++) {
       j.fsync(i * 1_000_000, 1_500_000);
     }

@@ -87,15 +87,4 @@ class CredentialRegisterTest {
     }
     assertEquals(2, register.list().entries().getFirst().issuedMs());
   }
-
-  @Test
-  void namesWaitForTheUpgrade() throws AshlarException {
-    CredentialRegister register = start(FeatureLevel.TENANT_GUARDS - 1);
-    register.note(PeerIdentity.of("early", IdentityRole.CLIENT));
-    register.run();
-    assertEquals(List.of(), namesAfterFailover());
-    metadata.proposeAndWait(new ContentLogCommand.RaiseLevel(FeatureLevel.TENANT_GUARDS));
-    register.run();
-    assertEquals(List.of("early"), namesAfterFailover());
-  }
 }

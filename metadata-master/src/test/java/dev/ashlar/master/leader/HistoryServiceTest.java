@@ -3,8 +3,6 @@ package dev.ashlar.master.leader;
 import static dev.ashlar.master.history.Points.START_MS;
 import static dev.ashlar.master.history.Points.STEP_MS;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.liveness.Timing;
@@ -16,7 +14,6 @@ import dev.ashlar.master.state.TimeSeriesTable;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.capacity.HistoryPeriod;
@@ -96,19 +93,5 @@ class HistoryServiceTest {
     run(history, 30);
     assertEquals(List.of(), stored());
     assertEquals(31, history.history(HistoryPeriod.DAY).points().size());
-  }
-
-  @Test
-  void historyStartsWithTheUpgrade() throws AshlarException {
-    HistoryService history = start(6);
-    run(history, 30);
-    AshlarException refusal =
-        assertThrows(AshlarException.class, () -> history.history(HistoryPeriod.DAY));
-    assertEquals(ErrorCode.UNSUPPORTED_VERSION, refusal.code());
-    assertTrue(refusal.getMessage().contains("ashlar upgrade"));
-    assertEquals(List.of(), history.healthReasons(metadata.topology()));
-    metadata.proposeAndWait(new ContentLogCommand.RaiseLevel(FeatureLevel.CLUSTER_HISTORY));
-    run(history, 12);
-    assertEquals(START_MS + 30 * STEP_MS, stored().getFirst().timeMs());
   }
 }

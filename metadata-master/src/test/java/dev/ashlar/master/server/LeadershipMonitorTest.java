@@ -2,8 +2,10 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.master.leader.LeadershipMonitor;
 import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.migration.Migrator;
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import java.nio.file.Path;
 import java.util.List;
@@ -37,16 +39,18 @@ final class LeadershipMonitorTest {
   @Test
   void dutiesContinueAfterAnError() {
     Peer me = new Peer("m1", "r:1", "c:1");
+    Metadata metadata = new Metadata(log, store, RealWorld.INSTANCE, null);
     try (LeadershipMonitor leadership =
         new LeadershipMonitor(
             MasterConfig.of("m1", Path.of("unused"), "c:1", "r:1", List.of(me)),
             new MasterIdentity("m1", 1, "", List.of(), false, false),
-            new Metadata(log, store, RealWorld.INSTANCE, null),
+            metadata,
             new NoChunkServers(),
             new NoChunkServers(),
             () -> {
               throw new UnsupportedOperationException();
-            })) {
+            },
+            new Migrator(metadata, _ -> FeatureLevel.LATEST))) {
       TestCluster.await("duties after the error", () -> rounds.get() > 2);
       term = 2;
       TestCluster.await("the next term", () -> leadership.leader() != null);

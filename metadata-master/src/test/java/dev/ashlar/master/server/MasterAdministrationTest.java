@@ -9,6 +9,7 @@ import dev.ashlar.master.state.Roster;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MasterRequest.Administer;
@@ -47,7 +48,22 @@ final class MasterAdministrationTest {
       new MasterAdministration(
           MasterConfig.of("m1", Path.of("dir"), "c:1", "r:1", List.of()),
           metadata,
-          (address, _) -> new Introduced("m4", 44, true, "group", 0, List.of()));
+          (address, _) ->
+              new Introduced(
+                  "m4",
+                  44,
+                  true,
+                  "group",
+                  0,
+                  List.of(),
+                  "",
+                  FeatureLevel.LATEST,
+                  0,
+                  false,
+                  false,
+                  null,
+                  "",
+                  ""));
 
   private void run(String action, String... arguments) throws AshlarException {
     administration.run(new Administer(action, List.of(arguments)));

@@ -1,13 +1,13 @@
 package dev.ashlar.master.server;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MonitorReply.PeerAddresses;
 import dev.ashlar.protocol.message.MonitorRequest.AnnounceMaster;
@@ -33,7 +33,6 @@ class PeerDiscoveryTest {
   @TempDir Path root;
   private final Map<String, Running> running = new TreeMap<>();
   private final Set<String> blocked = new HashSet<>();
-  private final Set<String> oldRelease = new HashSet<>();
 
   private static Peer at(String name, int host) {
     return new Peer(name, "h" + host + ":7425", "h" + host + ":7420");
@@ -58,7 +57,6 @@ class PeerDiscoveryTest {
                 if (other == null || blocked.contains(self.name() + address)) {
                   throw new AshlarException(ErrorCode.UNAVAILABLE, "no answer");
                 }
-                int level = oldRelease.contains(address) ? 5 : 6;
                 return new Introduced(
                     other.name,
                     1,
@@ -67,7 +65,7 @@ class PeerDiscoveryTest {
                     1,
                     List.of(),
                     "",
-                    level,
+                    FeatureLevel.LATEST,
                     0,
                     false,
                     false,
@@ -78,8 +76,6 @@ class PeerDiscoveryTest {
 
               @Override
               public PeerAddresses announce(String address, AnnounceMaster request) {
-                assertFalse(
-                    oldRelease.contains(address), "0.5.0 logs each request that it does not know");
                 return running.get(address).discovery.answer(request);
               }
             });
@@ -90,9 +86,6 @@ class PeerDiscoveryTest {
   private void rounds(int count) {
     for (int i = 0; i < count; i++) {
       for (String address : running.keySet()) {
-        if (oldRelease.contains(address)) {
-          continue;
-        }
         Running master = running.get(address);
         var _ =
             master.discovery.round(
@@ -164,17 +157,6 @@ class PeerDiscoveryTest {
     blocked.clear();
     rounds(3);
     assertEquals(List.of(), codes(leader));
-  }
-
-  @Test
-  void masterOfAnOlderReleaseIsNeitherMissedNorBlamed() throws IOException {
-    PeerDiscovery leader = startAll(1, 2, 3);
-    blocked.add("ch2:7420");
-    rounds(2); // the last report of c, before its downgrade, misses b
-    oldRelease.add("h3:7420");
-    rounds(PeerDiscovery.ROUNDS_TO_WARN);
-    assertEquals(List.of(), codes(leader));
-    assertEquals(raft(at("b", 2), at("c", 3)), leader.raftAddresses());
   }
 
   @Test

@@ -326,15 +326,6 @@ final class DiskErrorsTest {
     assertEquals(List.of("SMART_BAD_SECTORS"), codes(drive(1, 2, 90, 30)));
   }
 
-  @Test
-  void nothingIsProposedBeforeTheUpgrade() {
-    try (StateFixture old = new StateFixture(new MemoryStore(), "rs-2-1", 6).withGroup()) {
-      report(1, 3, 0);
-      assertEquals(List.of(), old.tables(t -> keeper.changes(t, Topology.load(t), w.nowNs)));
-      assertEquals(7, FeatureGate.neededLevel(new DiskRecordCommand.CountErrors(List.of())));
-    }
-  }
-
   /** With -Dashlar.record=FILE, this also records the log for {@link #recordedLogReplays}. */
   @Test
   void rowsOfARemovedDiskGoAway() throws Exception {

@@ -158,18 +158,6 @@ final class DiskLedgerTest {
   }
 
   @Test
-  void nothingIsStoredBeforeTheUpgrade() {
-    start(5);
-    report(1, 100, 3, DRIVE);
-    assertFalse(flush());
-    done(w.apply(new LogCommand.BlocksMissing(List.of(block(100, 0)))));
-    assertEquals(0, w.rows(Table.DISK_REPAIRS.key()));
-    assertEquals(6, FeatureGate.neededLevel(new LogCommand.UpdateLedger(List.of(), new long[0])));
-    w.raiseLevel(FeatureLevel.DISK_LEDGER);
-    assertTrue(flush());
-  }
-
-  @Test
   void sleepingDriveKeepsItsLastData() {
     start(FeatureLevel.LATEST);
     Drive awake = DRIVE.withSmart(new Smart(false, 1, 40, 0, 2, 3, 4, 35, false), "");

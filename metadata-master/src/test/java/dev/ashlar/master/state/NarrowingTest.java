@@ -8,7 +8,6 @@ import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,16 +22,6 @@ class NarrowingTest {
   private static Optional<String> choice(PlannedCluster c) {
     return Narrowing.choose(new Placement(c.topology(), c.view()), c.world.policy)
         .map(Policy::toString);
-  }
-
-  @Test
-  void freeSpaceCountsOnANarrowCodeOnlyFromLevelTwo() {
-    PlannedCluster c = new PlannedCluster("rs-4-2", FeatureLevel.INITIAL).withHosts(3, 2);
-    c.setHost("h1", Health.SUSPECT);
-    assertEquals(0, c.topology().space(c.view()).usableFreeBytes());
-    c.world.raiseLevel(FeatureLevel.EXTENTS);
-    assertEquals(
-        8, Math.ceilDiv(c.topology().space(c.view()).usableFreeBytes(), PlannedCluster.GIB));
   }
 
   @ParameterizedTest

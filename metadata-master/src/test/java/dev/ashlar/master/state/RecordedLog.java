@@ -30,10 +30,10 @@ import org.jspecify.annotations.Nullable;
  * A log among the test resources. Each entry is the command's length, the command, its time, and
  * the {@link #checksum} after it; length 0 ends it.
  */
-final class RecordedLog {
+public final class RecordedLog {
   private RecordedLog() {}
 
-  static void replay(String level, MetadataState state, WriteTxn txn) throws Exception {
+  public static void replay(String level, MetadataState state, WriteTxn txn) throws Exception {
     try (DataInputStream log =
         new DataInputStream(
             new GZIPInputStream(

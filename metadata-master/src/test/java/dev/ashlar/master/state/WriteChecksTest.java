@@ -9,7 +9,6 @@ import dev.ashlar.master.health.WriteChecks;
 import dev.ashlar.master.placement.DiskAdvice;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import java.util.List;
 import java.util.Optional;
@@ -76,18 +75,6 @@ final class WriteChecksTest {
     assertEquals(
         Optional.of("Add 2 disks of at least 4.29 GB to h2"),
         DiskAdvice.restore(c.topology(), c.view(), false));
-  }
-
-  @Test
-  void promisesANarrowCodeOnlyFromLevelTwo() {
-    PlannedCluster c = new PlannedCluster("rs-2-1", FeatureLevel.INITIAL).withHosts(3, 1);
-    c.setHost("h3", Health.DOWN);
-    assertEquals(List.of("TOO_FEW_DISKS"), codes(c));
-    c.world.raiseLevel(FeatureLevel.EXTENTS);
-    assertEquals(List.of("WRITES_NARROW"), codes(c));
-    assertEquals(
-        "Bring back h3, or add a host with a disk of at least 4.29 GB",
-        problems(c).getFirst().remedy());
   }
 
   @Test

@@ -155,7 +155,7 @@ class BackgroundJobsTest {
           () -> job("compactor").filter(job -> job.progress().getFirst().value() > 0).isPresent());
 
       assertEquals("", afterAWholeRound("compactor").lastError());
-      Compactor own = new Compactor(fs, Duration.ZERO);
+      Compactor own = new Compactor(fs);
       FixtureOutage.reclaim(own);
       assertEquals(Set.of("/fragmented"), own.failures().keySet());
     } finally {
@@ -294,7 +294,7 @@ class BackgroundJobsTest {
             ? InterceptedClient.failure(ErrorCode.DATA_LOST, "planted")
             : forward.get();
       });
-      Compactor compactor = new Compactor(client.files(), Duration.ZERO);
+      Compactor compactor = new Compactor(client.files());
       assertThrows(AshlarException.class, () -> compactor.round(() -> true));
       assertEquals(0, fs.usage(files.get(0)).usage().foreignBytes());
       assertEquals(0, fs.usage(files.get(2)).usage().foreignBytes());

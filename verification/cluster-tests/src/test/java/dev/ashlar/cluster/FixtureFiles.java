@@ -53,7 +53,7 @@ final class FixtureFiles {
     put(fs, "replaced", bytes(3, 150_000), "");
     put(fs, "appended", bytes(4, 140_000), "");
     long truncated = put(fs, "truncated", bytes(5, 2_200_000), SMALL_CHUNKS).inode();
-    fs.administer("snapshot", List.of()); // the rest is only in the tail of the log
+    fs.admin().administer("snapshot", List.of()); // the rest is only in the tail of the log
 
     try (ExecutorService threads = Executors.newCachedThreadPool()) {
       for (Future<Attr> file :

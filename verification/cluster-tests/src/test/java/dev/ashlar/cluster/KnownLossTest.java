@@ -8,7 +8,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.Compactor;
 import dev.ashlar.s3.S3Gateway;
-import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -58,7 +57,7 @@ class KnownLossTest extends DamageFixture {
     spoil(chunkOf("/f"), List.of(0, 1), 0);
     fs.setPolicy(fs.resolve("/f").attr().inode(), "mirror-3");
 
-    assertEquals(0, new Compactor(fs, Duration.ZERO).round(() -> true));
+    assertEquals(0, new Compactor(fs).round(() -> true));
     assertNull(read("/f"));
   }
 }

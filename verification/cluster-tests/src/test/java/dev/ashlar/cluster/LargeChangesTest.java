@@ -17,7 +17,6 @@ import dev.ashlar.protocol.message.ExtentReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -108,7 +107,7 @@ class LargeChangesTest {
   @Test
   @Tag("slow")
   void compactorLeavesRepeatedBytesAloneButReencodingMovesThem() throws IOException {
-    assertEquals(0, new Compactor(fs, Duration.ZERO).round(() -> true));
+    assertEquals(0, new Compactor(fs).round(() -> true));
     fs.reencode(inode, "mirror-2", ProgressListener.NONE);
     assertEquals(0, fs.usage(inode).usage().foreignBytes());
     assertUnitAt(inode, SIZE - UNIT);

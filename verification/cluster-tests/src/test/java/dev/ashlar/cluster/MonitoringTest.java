@@ -13,7 +13,6 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.CommandChannel;
 import dev.ashlar.protocol.internal.process.Release;
@@ -398,7 +397,7 @@ class MonitoringTest {
       putObject();
       List<String> samples;
       try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
-        CommandChannel channel = fs.commandChannel(FeatureLevel.REPLICA_ROLES, "A job");
+        CommandChannel channel = fs.commandChannel();
         SiteJob.Scope scope = new SiteJob.Scope(List.of(), true, "none", false);
         SiteJob job =
             new SiteJob(

@@ -144,7 +144,7 @@ class MutableFilesTest {
   }
 
   private void compact() throws IOException {
-    new Compactor(fs, Duration.ZERO).round(() -> true);
+    new Compactor(fs).round(() -> true);
   }
 
   private static void fails(ErrorCode code, Executable call) {
@@ -584,7 +584,7 @@ class MutableFilesTest {
       overwrite(handle, model, i * 20 * KIB, KIB);
     }
     fs.release(handle);
-    Compactor compactor = new Compactor(fs, Duration.ZERO);
+    Compactor compactor = new Compactor(fs);
     for (int round = 0; compactor.round(() -> true) > 0; round++) {
       assertTrue(round < 5, "still compacting");
     }

@@ -120,7 +120,7 @@ class NarrowWritesTest {
           healthCodes(fs));
       assertEquals(1, fs.admin().health().tolerance().disks());
       assertTrue(fs.statfs().usableFreeBytes() > 0);
-      Compactor compactor = new Compactor(fs, Duration.ZERO);
+      Compactor compactor = new Compactor(fs);
       assertThrows(AshlarException.class, () -> compactor.restorePolicies(() -> true));
 
       cluster.start();
@@ -161,7 +161,7 @@ class NarrowWritesTest {
       FileBatch batch = new FileBatch(fs, Attr.ROOT, 0644);
       batch.add("packed", small);
       assertNull(batch.commit().getFirst().refusal());
-      Compactor compactor = new Compactor(fs, Duration.ZERO);
+      Compactor compactor = new Compactor(fs);
       long leanChunks = chunks(fs, lean);
       reclaimAllButTheFirstMib(fs, compactor, "early");
       assertEquals(leanChunks, chunks(fs, lean), "Data with two spare blocks keeps them");
@@ -194,7 +194,7 @@ class NarrowWritesTest {
           leanChunks.containsKey("rs-4-1-64k-8128k") || writableDisks(fs) < 5,
           leanChunks.toString());
 
-      reclaimAllButTheFirstMib(fs, new Compactor(fs, Duration.ZERO), "old");
+      reclaimAllButTheFirstMib(fs, new Compactor(fs), "old");
 
       assertEquals(leanChunks, leanChunks(fs));
       FixtureFiles.expect(fs, "old", Arrays.copyOf(Arrays.copyOf(old, MIB), 4 * MIB));
@@ -300,7 +300,7 @@ class NarrowWritesTest {
         fs.release(handle);
       }
       Arrays.fill(content, kept, content.length, (byte) 0);
-      Compactor compactor = new Compactor(fs, Duration.ZERO);
+      Compactor compactor = new Compactor(fs);
       InProcessCluster.await(
           "the mostly dead chunk to be reclaimed",
           () -> {

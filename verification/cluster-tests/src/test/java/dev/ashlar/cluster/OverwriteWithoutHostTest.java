@@ -50,7 +50,7 @@ class OverwriteWithoutHostTest {
       volumes.create(name, IMAGE_BYTES, "");
       byte[] image = FixtureFiles.bytes(-1, IMAGE_BYTES);
       long inode = FixtureFiles.put(fs, "image", image, "").inode();
-      Compactor compactor = new Compactor(fs, Duration.ZERO);
+      Compactor compactor = new Compactor(fs);
       int files = 0;
       try (AttachedVolume volume = volumes.attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
         volume.write(0, ByteBuffer.wrap(image));
@@ -118,7 +118,7 @@ class OverwriteWithoutHostTest {
 
       assertTrue(codesInUse(fs).contains("xor-7-1-64k-8128k"), codesInUse(fs).toString());
       assertTrue(fs.statfs().usableFreeBytes() <= 1.1 * free);
-      resumeAndReencode(cluster, 3, fs, new Compactor(fs, Duration.ZERO));
+      resumeAndReencode(cluster, 3, fs, new Compactor(fs));
       assertEquals(Set.of("mirror-2"), codesInUse(fs));
       for (int i = 0; i < files; i++) {
         FixtureFiles.expect(fs, "f" + i, FixtureFiles.bytes(files + i, FILE_BYTES));

@@ -163,7 +163,7 @@ class ScatteredWritesTest {
     assertEquals(0, sent(ChunkRequest.ReadBlock.class).size());
     assertEquals(0, sent(ChunkRequest.ReadBlocks.class).size());
 
-    new Compactor(other, Duration.ZERO).round(() -> true);
+    new Compactor(other).round(() -> true);
     assertEquals(0, seams());
     assertArrayEquals(model, content(inode));
   }
@@ -282,7 +282,7 @@ class ScatteredWritesTest {
     FileHandle file = fs.open(inode, OpenMode.WRITE);
     scatter(writer(file), 0, 200);
     fs.fsync(file);
-    Compactor compactor = new Compactor(other, Duration.ZERO);
+    Compactor compactor = new Compactor(other);
     long fragmented = seams();
     compactor.round(() -> assertDoesNotThrow(this::seams) == fragmented);
     assertTrue(seams() > 100, "the round has ended inside the file");

@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.message.MasterReply;
@@ -163,7 +162,7 @@ class SiteJobTest extends SiteJobs {
     var _ =
         second
             .fs
-            .commandChannel(FeatureLevel.REPLICA_ROLES, "")
+            .commandChannel()
             .submit(
                 new TreeCommand.PutSiteJob(stored.withRound(stored.takenMs(), members)),
                 MasterReply.Done.class);

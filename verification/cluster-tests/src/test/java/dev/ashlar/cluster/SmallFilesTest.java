@@ -54,7 +54,7 @@ class SmallFilesTest {
           files.unlink(files.resolve(i % 2 == 0 ? "/tree" : "/tree/below").attr().inode(), "f" + i);
         }
       }
-      Compactor compactor = new Compactor(files, Duration.ZERO);
+      Compactor compactor = new Compactor(files);
       // Deleted files count as live until the pins of the last read expire.
       Await.until(
           "the packs shrink and compaction finishes",

@@ -8,10 +8,8 @@ import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ReadMeter;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.CountingTxn;
 import dev.ashlar.master.store.WriteTxn;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.RecordCodec;
 
@@ -43,9 +41,6 @@ final class BoundedApplier implements LogApplier {
 
   @Override
   public byte[] apply(WriteTxn txn, long timeNs, byte[] command) {
-    if (new Tables(txn).level() < FeatureLevel.ENTRY_BUDGET) {
-      return real.apply(txn, timeNs, command);
-    }
     CountingTxn counting = new CountingTxn(txn);
     byte[] reply = real.apply(counting, timeNs, command);
     if (counting.rows() > limit(budget, command)) {

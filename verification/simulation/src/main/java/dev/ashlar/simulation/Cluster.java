@@ -207,8 +207,8 @@ final class Cluster {
 
   /** Runs the leader's background compaction, without a minimum age for packs. */
   private static void repack(AshlarFileSystem files, SimWorld world) {
-    Compactor repacker = new Compactor(files, Duration.ofSeconds(5));
-    Compactor restorer = new Compactor(files, Duration.ofSeconds(5));
+    Compactor repacker = new Compactor(files);
+    Compactor restorer = new Compactor(files);
     int rounds = 0;
     while (true) {
       try {

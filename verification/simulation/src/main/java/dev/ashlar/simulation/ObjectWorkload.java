@@ -13,7 +13,6 @@ import dev.ashlar.client.ObjectStore;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ObjectCommand;
@@ -95,9 +94,6 @@ final class ObjectWorkload {
   }
 
   void step(AshlarFileSystem fs, SimWorld world) throws AshlarException {
-    if (fs.featureLevel() < FeatureLevel.OBJECTS) {
-      return;
-    }
     if (buckets.isEmpty() || buckets.getLast().changing != null) {
       String name = owner + "-" + buckets.size();
       buckets.add(new Bucket(name, fs.mkdirs(ROOT + "/" + name, 0755).inode()));

@@ -5,7 +5,6 @@ import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
@@ -81,7 +80,7 @@ final class SnapshotWorkload {
     List<Snapshot> all = list(fs, world);
     RandomGenerator random = world.random();
     if (all.isEmpty() || (all.size() < MAX_SNAPSHOTS && random.nextBoolean())) {
-      boolean locked = byName.size() % 3 == 1 && fs.featureLevel() >= FeatureLevel.SNAPSHOT_LOCKS;
+      boolean locked = byName.size() % 3 == 1;
       Snapshot created =
           create(fs, world, model.randomDirectory(random), locked ? LOCK : Duration.ZERO);
       verify(fs, world, created, FILES_PER_STEP);

@@ -16,8 +16,8 @@ import java.util.SplittableRandom;
 import java.util.function.Predicate;
 
 /**
- * Starts every third seed at feature level 1, and raises the level amid the first round's faults. A
- * used cluster starts at the latest level, because its content needs that.
+ * Starts every third seed at the level of the previous release, and raises the level amid the first
+ * round's faults. A used cluster starts at the latest level, because its content needs that.
  */
 final class UpgradeScenario {
   private static final long RETRY_NS = 1_000_000_000L;
@@ -35,17 +35,18 @@ final class UpgradeScenario {
       if (seed % 3 == 0 && !plan.hardware().used() && machine instanceof MasterMachine master) {
         LogApplier real = master.disk().applier;
         master.disk().applier =
-            (txn, timeNs, command) -> real.apply(txn, timeNs, atLevel1(command));
+            (txn, timeNs, command) -> real.apply(txn, timeNs, atPreviousLevel(command));
       }
     }
   }
 
-  /** Replaces the creation of the cluster with the entry that a level-1 program writes. */
-  private static byte[] atLevel1(byte[] command) {
+  /** Replaces the creation of the cluster with the entry that the previous release writes. */
+  private static byte[] atPreviousLevel(byte[] command) {
     try {
       return RecordCodec.decodeTagged(LogCommand.class, command)
               instanceof ContentLogCommand.InitAtLevel m
-          ? RecordCodec.encodeTagged(m.init())
+          ? RecordCodec.encodeTagged(
+              new ContentLogCommand.InitAtLevel(m.init(), FeatureLevel.PREVIOUS))
           : command;
     } catch (DecodeException e) {
       throw new IllegalStateException(e);
@@ -71,12 +72,11 @@ final class UpgradeScenario {
     scheduler.after(RETRY_NS, this::raise);
   }
 
-  /** Once the cluster has recovered, no row of level 1 may be left, and no digest wrong. */
+  /** Once the cluster has recovered, its level must have risen, and no digest wrong. */
   void requireMigrated() {
     MasterMachine leader = cluster.leader();
-    if (leader != null
-        && !holds(leader, t -> t.level() == FeatureLevel.LATEST && t.unmigratedChunks(1) == 0)) {
-      throw new Violation("The migration to extents did not finish");
+    if (leader != null && !holds(leader, t -> t.level() == FeatureLevel.LATEST)) {
+      throw new Violation("The feature level did not rise");
     }
     if (leader != null && !holds(leader, UpgradeScenario::digestsMatchRows)) {
       throw new Violation("The stored digests of a placement group do not match its chunk rows");

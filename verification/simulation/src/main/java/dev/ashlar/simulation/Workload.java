@@ -11,7 +11,6 @@ import dev.ashlar.client.ProgressListener;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
@@ -185,9 +184,6 @@ final class Workload {
   /** Overwrites, clones or re-encodes a file, once the cluster's feature level allows it. */
   private void changeExtents(AshlarFileSystem fs, SimWorld world, Attr dir, NameHistory n) {
     try {
-      if (fs.featureLevel() < FeatureLevel.EXTENTS) {
-        return;
-      }
       long inode = inode(fs, n.path());
       switch (random.nextInt(8)) {
         case 0 -> fs.reencode(inode, policy().toString(), ProgressListener.NONE);

@@ -6,7 +6,6 @@ import dev.ashlar.client.FileReader;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.TreeReply;
@@ -39,10 +38,7 @@ public final class SiteCopies implements GoodCopies {
     this.volumes = volumes;
     this.here = here;
     this.there = there;
-    snapshots =
-        site.featureLevel() < FeatureLevel.SNAPSHOTS
-            ? List.of()
-            : site.snapshots().list(0).reversed();
+    snapshots = site.snapshots().list(0).reversed();
   }
 
   @Override

@@ -3,12 +3,9 @@ package dev.ashlar.client.internal.batch;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Names;
 import dev.ashlar.client.internal.stripe.ChunkUpload;
-import dev.ashlar.client.internal.stripe.FixedChunks;
 import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.CommittedChunk;
@@ -17,7 +14,6 @@ import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,7 +29,6 @@ public final class PackWriter implements AutoCloseable {
   public static final int MAX_BYTES = 4 << 20;
 
   private final ClientServices services;
-  private final @Nullable FixedChunks fixedChunks;
   private @Nullable StagingFile staging;
   private boolean useReserve;
 
@@ -42,12 +37,8 @@ public final class PackWriter implements AutoCloseable {
 
   private @Nullable Name policySource;
 
-  /**
-   * @param fixedChunks writes new files below feature level 4; null if all files will be leased
-   */
-  public PackWriter(ClientServices services, @Nullable FixedChunks fixedChunks) {
+  public PackWriter(ClientServices services) {
     this.services = services;
-    this.fixedChunks = fixedChunks;
   }
 
   /** Lets later packs use the capacity that is reserved for compaction. */
@@ -65,22 +56,10 @@ public final class PackWriter implements AutoCloseable {
    *     LEASE_LOST the staged data is gone, and they can be written again.
    */
   public void write(List<SmallFile> files, boolean more) throws AshlarException {
-    FixedChunks fixed =
-        files.stream().anyMatch(SmallFile::isNew)
-                && !services.level().recentlyAtLeast(FeatureLevel.FILE_COMMITS)
-            ? fixedChunks
-            : null;
     List<SmallFile> left = files;
-    if (fixed != null) {
-      close(); // a staging file has chunks of one kind only
-      files.stream()
-          .filter(file -> !Names.isPlain(Objects.requireNonNull(file.name())))
-          .forEach(SmallFile::decline);
-      left = files.stream().filter(file -> !file.outcome().isDone()).toList();
-    }
     try {
       while (!left.isEmpty()) {
-        left = left.subList(writePack(left, more, fixed), left.size());
+        left = left.subList(writePack(left, more), left.size());
       }
     } catch (AshlarException e) {
       close();
@@ -89,40 +68,34 @@ public final class PackWriter implements AutoCloseable {
   }
 
   /** Writes as many of the files as fit into one chunk, and returns their number. */
-  private int writePack(List<SmallFile> files, boolean more, @Nullable FixedChunks fixed)
-      throws AshlarException {
+  private int writePack(List<SmallFile> files, boolean more) throws AshlarException {
     SmallFile first = files.stream().filter(file -> file.bytes() > 0).findFirst().orElse(null);
     if (first == null) {
-      commit(null, files, List.of(), false, fixed);
+      commit(null, files, List.of(), false);
       return files.size();
     }
     StagingFile staged;
     List<SmallFile> packed;
     List<CommittedChunk> chunks;
     try {
-      staged = stage(first, fixed == null && !useReserve);
+      staged = stage(first, !useReserve);
       packed = SmallFile.prefix(files, staged.allocator().effective(staged.policy()).chunkBytes());
-      chunks = upload(staged, packed, fixed);
+      chunks = upload(staged, packed);
     } catch (AshlarException e) {
-      if (fixed != null && NarrowPolicy.offeredBy(e).isPresent()) { // only a stream can accept it
-        files.forEach(SmallFile::decline);
-        close();
-        return files.size();
-      }
       // Other directories may have other permissions, or a policy for which there are enough disks.
       if (e.code() != ErrorCode.TIMEOUT) {
         files.stream().filter(file -> !inDirectoryOfPolicy(file)).forEach(SmallFile::decline);
       }
       throw e;
     }
-    // The file, or a narrower code, needs more chunks. Old masters also refuse a pack without one.
-    if (packed.isEmpty() || chunks.size() > 1 || (fixed != null && chunks.isEmpty())) {
+    // The file, or a narrower code, needs more chunks.
+    if (packed.isEmpty() || chunks.size() > 1) {
       List<SmallFile> declined = packed.isEmpty() ? files.subList(0, 1) : packed;
       declined.forEach(SmallFile::decline);
       close();
       return declined.size();
     }
-    commit(staged, packed, chunks, more, fixed);
+    commit(staged, packed, chunks, more);
     return packed.size();
   }
 
@@ -147,16 +120,13 @@ public final class PackWriter implements AutoCloseable {
             && name.directories().equals(policySource.directories()));
   }
 
-  private List<CommittedChunk> upload(
-      StagingFile staged, List<SmallFile> files, @Nullable FixedChunks fixed)
+  private List<CommittedChunk> upload(StagingFile staged, List<SmallFile> files)
       throws AshlarException {
     ChunkUpload.Source content =
         writer -> writer.write(files.stream().map(SmallFile::content).toList());
     long bytes = files.stream().mapToLong(SmallFile::bytes).sum();
-    return fixed != null
-        ? fixed.upload(staged, bytes, content)
-        : ChunkUpload.run(services, NAME, staged.allocator(), staged.policy(), bytes, content)
-            .chunks();
+    return ChunkUpload.run(services, NAME, staged.allocator(), staged.policy(), bytes, content)
+        .chunks();
   }
 
   /** Commits the files that were not withdrawn. Files that are all empty need no staging file. */
@@ -164,8 +134,7 @@ public final class PackWriter implements AutoCloseable {
       @Nullable StagingFile staged,
       List<SmallFile> files,
       List<CommittedChunk> chunks,
-      boolean more,
-      @Nullable FixedChunks fixed)
+      boolean more)
       throws AshlarException {
     int slot = chunks.isEmpty() ? 0 : chunks.getFirst().index();
     List<SmallFile> committed = new ArrayList<>();
@@ -191,17 +160,14 @@ public final class PackWriter implements AutoCloseable {
                 0,
                 chunks,
                 entries,
-                staged.allocator().refill(staged.policy(), more && fixed == null ? 1 : 0));
+                staged.allocator().refill(staged.policy(), more ? 1 : 0));
     // The writer of a leased file must learn the outcome. A put gives up at the deadline instead,
     // so that it cannot replace a file that its caller writes later.
     FilesCommitted reply =
-        fixed != null
-            ? fixed.commit(command)
-            : services.commits().send(command, !files.getFirst().isNew());
-    if (staged != null && fixed != null) {
-      staged.lease().releasedByCommit();
-      close();
-    } else if (staged != null) {
+        files.getFirst().isNew()
+            ? services.masters().commit(command)
+            : services.masters().submitUntilDecided(command, FilesCommitted.class);
+    if (staged != null) {
       staged.allocator().addPreallocated(command.next(), reply.next());
     }
     for (int i = 0; i < committed.size(); i++) {

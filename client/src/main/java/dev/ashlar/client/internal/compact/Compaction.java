@@ -7,7 +7,6 @@ import dev.ashlar.client.internal.session.CodeCache;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.Calls;
@@ -44,13 +43,6 @@ public final class Compaction {
 
   /** One file gets this much of a round, so that it cannot keep space from being reclaimed. */
   private static final long MAX_BYTES_PER_FILE = 4L << 30;
-
-  /** Lists the chunks that may be worth emptying, and moves their live bytes. */
-  public interface Chunks {
-    ChunkCandidates list(long after, int limit) throws AshlarException;
-
-    void evacuate(List<ChunkCandidate> batch) throws AshlarException;
-  }
 
   private interface BatchStep<T> {
     void run(List<T> batch) throws AshlarException;
@@ -111,16 +103,11 @@ public final class Compaction {
       compactFiles(proceed);
       if (!narrowOnly) {
         unwritable.clear(); // unlike files, chunks may be copied under a stand-in for their policy
-        compactChunks(new RelocatedChunks(), proceed);
-      } else if (services.level().atLeast(FeatureLevel.NARROW_RELOCATION)) {
+        compactChunks(proceed);
+      } else {
         reencodeSnapshotChunks(proceed);
       }
     });
-  }
-
-  /** Visits only the candidates that {@code chunks} lists. */
-  public int round(BooleanSupplier proceed, Chunks chunks) throws AshlarException {
-    return round(() -> compactChunks(chunks, proceed));
   }
 
   private int round(Calls.Action<AshlarException> steps) throws AshlarException {
@@ -262,18 +249,23 @@ public final class Compaction {
     return true;
   }
 
-  private void compactChunks(Chunks chunks, BooleanSupplier proceed) throws AshlarException {
+  private void compactChunks(BooleanSupplier proceed) throws AshlarException {
     ChunkPlan plan = new ChunkPlan();
     long after = 0;
     do {
-      ChunkCandidates page = chunks.list(after, PAGE);
+      ChunkCandidates page =
+          services
+              .masters()
+              .query(new ExtentRequest.ListChunkCandidates(after, PAGE), ChunkCandidates.class);
       for (List<ChunkCandidate> batch : plan.next(page)) {
         attempt(
             proceed,
             batch.getFirst().policy(),
             batch,
             part -> {
-              chunks.evacuate(part);
+              Policy policy = CodeCache.policy(part.getFirst().policy());
+              relocate(
+                  part, new Relocator(services, policy, true, _ -> {}).allowNarrow(), () -> true);
               compacted += part.size();
             });
       }
@@ -322,23 +314,5 @@ public final class Compaction {
       }
     }
     relocator.finish();
-  }
-
-  /** Empties chunks by relocating their extents. */
-  private final class RelocatedChunks implements Chunks {
-    @Override
-    public ChunkCandidates list(long after, int limit) throws AshlarException {
-      return services
-          .masters()
-          .query(new ExtentRequest.ListChunkCandidates(after, limit), ChunkCandidates.class);
-    }
-
-    @Override
-    public void evacuate(List<ChunkCandidate> batch) throws AshlarException {
-      Relocator relocator =
-          new Relocator(services, CodeCache.policy(batch.getFirst().policy()), true, _ -> {})
-              .allowNarrow();
-      relocate(batch, relocator, () -> true);
-    }
   }
 }

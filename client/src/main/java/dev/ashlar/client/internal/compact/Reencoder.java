@@ -53,7 +53,6 @@ public final class Reencoder {
   /** Sets the policy for new data, and leaves the existing data to the compactor. */
   public static Attr setPolicy(ClientServices services, long inode, String policy)
       throws AshlarException {
-    services.level().requireExtents("Changing the policy of a file");
     return services.masters().change(new ExtentCommand.SetFilePolicy(inode, policy));
   }
 
@@ -61,7 +60,6 @@ public final class Reencoder {
   public static void run(
       ClientServices services, List<Long> inodes, String policy, Progress progress)
       throws AshlarException {
-    services.level().requireExtents("Changing the policy of a file");
     // All policies first: shared data then moves once and stays shared.
     List<Attr> files = new ArrayList<>();
     for (long inode : inodes) {

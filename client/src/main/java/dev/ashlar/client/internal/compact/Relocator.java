@@ -14,7 +14,6 @@ import dev.ashlar.client.internal.stripe.ContentWriter;
 import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.Calls;
@@ -80,8 +79,8 @@ final class Relocator {
   }
 
   /** For work that cannot wait for absent disks: the copy may get a narrower code. */
-  Relocator allowNarrow() throws AshlarException {
-    mayNarrow = services.level().atLeast(FeatureLevel.NARROW_RELOCATION);
+  Relocator allowNarrow() {
+    mayNarrow = true;
     return this;
   }
 

@@ -257,7 +257,7 @@ final class OperationQueue {
   }
 
   private void run() {
-    try (PackWriter writer = new PackWriter(services, null)) {
+    try (PackWriter writer = new PackWriter(services)) {
       while (true) {
         long waitNs = untilDueNs();
         if (waitNs <= 0) {

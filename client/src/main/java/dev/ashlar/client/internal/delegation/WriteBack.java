@@ -11,7 +11,6 @@ import dev.ashlar.client.internal.session.Mutex;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
@@ -405,9 +404,7 @@ public final class WriteBack {
 
   private boolean mayDelegate(long directory) throws AshlarException {
     spaceDirectory = directory;
-    return world.nanoTime() - pausedUntilNs >= 0
-        && services.level().recentlyAtLeast(FeatureLevel.DELEGATIONS)
-        && hasSpace();
+    return world.nanoTime() - pausedUntilNs >= 0 && hasSpace();
   }
 
   /** Asks the masters at most once a second. */

@@ -41,7 +41,6 @@ public final class FileCloner {
       LongSupplier modifiedNs,
       Preparation preparation)
       throws AshlarException {
-    services.level().requireExtents("Cloning a file");
     try (StripedReader source = StripedReader.open(services, sourceInode)) {
       String policy = options.policy().isEmpty() ? source.attr().policy() : options.policy();
       return compose(
@@ -67,7 +66,6 @@ public final class FileCloner {
       LongSupplier modifiedNs,
       Preparation preparation)
       throws AshlarException {
-    services.level().requireExtents("Cloning a file");
     var staged = options.stage(services, false);
     try (Lease target = staged.lease()) {
       preparation.prepare(staged.attr());
@@ -101,8 +99,8 @@ public final class FileCloner {
               options.name());
       Attr attr =
           services
-              .commits()
-              .send(target.commit(0, List.of(), file, ExtentCommand.Allocation.NONE), false)
+              .masters()
+              .commit(target.commit(0, List.of(), file, ExtentCommand.Allocation.NONE))
               .attr();
       target.releasedByCommit();
       return attr;

@@ -8,7 +8,6 @@ import dev.ashlar.client.internal.session.ServerHealth;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.storage.WriteTuning;
@@ -113,19 +112,17 @@ final class JournalWriter {
     bytes = 0;
     ranges = 0;
     try {
-      if (services.level().atLeast(FeatureLevel.JOURNAL)) {
-        JournalReply.JournalOpened opened =
-            services
-                .masters()
-                .submit(
-                    new JournalCommand.OpenJournal(
-                        lease.inode(), lease.epoch(), baseVersion, 0, new long[0]),
-                    JournalReply.JournalOpened.class);
-        active = opened.place();
-        onSsds = opened.ssd();
-        openedNs = services.world().nanoTime();
-        return true;
-      }
+      JournalReply.JournalOpened opened =
+          services
+              .masters()
+              .submit(
+                  new JournalCommand.OpenJournal(
+                      lease.inode(), lease.epoch(), baseVersion, 0, new long[0]),
+                  JournalReply.JournalOpened.class);
+      active = opened.place();
+      onSsds = opened.ssd();
+      openedNs = services.world().nanoTime();
+      return true;
     } catch (AshlarException e) {
       if (Retry.isOutage(e)) {
         throw e; // a commit would wait for the masters a second time

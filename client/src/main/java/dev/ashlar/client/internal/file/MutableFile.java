@@ -3,6 +3,7 @@ package dev.ashlar.client.internal.file;
 import dev.ashlar.client.internal.batch.SmallFileCommitter;
 import dev.ashlar.client.internal.compact.WriterThrottle;
 import dev.ashlar.client.internal.read.ByteRange;
+import dev.ashlar.client.internal.read.ReadableFile;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.Mutex;
@@ -11,9 +12,11 @@ import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.MasterReply;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
@@ -30,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * holds the write lock only to take its snapshot, so it never contains half a write. A read takes
  * it only after overlapping writes have disturbed it repeatedly.
  */
-public final class MutableFile implements WritableFile {
+public final class MutableFile implements ReadableFile {
 
   private static final int OPTIMISTIC_READS = 2;
 
@@ -102,11 +105,6 @@ public final class MutableFile implements WritableFile {
   }
 
   @Override
-  public MutableFile mutable(String feature) {
-    return this;
-  }
-
-  @Override
   public Attr attr() {
     return publisher.attr();
   }
@@ -157,7 +155,27 @@ public final class MutableFile implements WritableFile {
     return lease.epoch();
   }
 
-  @Override
+  /** Opens a file for writing, with a command that takes its lease. */
+  public static MutableFile open(ClientServices services, WriterThrottle throttle, Command command)
+      throws AshlarException {
+    MasterReply.Opened opened = services.masters().submit(command, MasterReply.Opened.class);
+    Lease lease = new Lease(services, opened);
+    try {
+      return new MutableFile(
+          services,
+          "file " + opened.attr().inode(),
+          lease,
+          opened.attr(),
+          throttle,
+          services.world()::wallNs,
+          null,
+          new ChunkAllocator(services, lease));
+    } catch (Throwable e) { // even for OutOfMemoryError, or the lease would be renewed forever
+      lease.closeInBackground();
+      throw e;
+    }
+  }
+
   public void checkLease() throws AshlarException {
     edits.checkUsable();
     lease.confirm();
@@ -181,7 +199,7 @@ public final class MutableFile implements WritableFile {
   public void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
     edits.checkUsable();
     if (!reader.tryRead(offsets, targets)) {
-      WritableFile.super.read(offsets, targets);
+      ReadableFile.super.read(offsets, targets);
     }
   }
 
@@ -201,7 +219,6 @@ public final class MutableFile implements WritableFile {
     return ranges;
   }
 
-  @Override
   public int write(long offset, ByteBuffer source) throws AshlarException {
     throttle(offset, source);
     try (var _ = writeLock.lock()) {
@@ -209,7 +226,6 @@ public final class MutableFile implements WritableFile {
     }
   }
 
-  @Override
   public int append(ByteBuffer source) throws AshlarException {
     throttle(pending.size(), source);
     try (var _ = writeLock.lock()) {
@@ -278,7 +294,6 @@ public final class MutableFile implements WritableFile {
     }
   }
 
-  @Override
   public Attr truncate(long size) throws AshlarException {
     resize(size);
     return fsync();

@@ -366,7 +366,7 @@ final class Publisher implements AutoCloseable {
   }
 
   private void send(Commit commit) throws AshlarException {
-    applied(commit, services.commits().send(commit.command(), false));
+    applied(commit, services.masters().commit(commit.command()));
   }
 
   private void applied(Commit commit, FilesCommitted reply) {

@@ -6,11 +6,9 @@ import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.Names;
 import dev.ashlar.client.internal.stripe.ChunkUpload;
 import dev.ashlar.client.internal.stripe.ContentWriter;
-import dev.ashlar.client.internal.stripe.FixedChunks;
 import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Name;
@@ -59,9 +57,6 @@ public final class StreamingWriter implements AutoCloseable {
   private final ChunkUpload upload;
   private final ContentWriter stream;
 
-  /** Set at feature level 1, which has no holes, reservations or narrower policies. */
-  private final @Nullable FixedChunks fixed;
-
   /** The most bytes that are written between two checks for sealed chunks. */
   private final long stepBytes;
 
@@ -82,10 +77,8 @@ public final class StreamingWriter implements AutoCloseable {
   private final ExtentCommand.@Nullable ResumePart part;
   private long checkpointNs;
 
-  public StreamingWriter(ClientServices services, PutOptions options, @Nullable FixedChunks fixed)
-      throws AshlarException {
+  public StreamingWriter(ClientServices services, PutOptions options) throws AshlarException {
     this.services = services;
-    this.fixed = fixed;
     target = options.name();
     title = Names.describe(target);
     part = options.resume();
@@ -99,16 +92,11 @@ public final class StreamingWriter implements AutoCloseable {
     staging =
         resumed != null
             ? StagingFile.of(services, resumed.opened())
-            : options.stage(services, fixed == null && options.expectedSize() != 0);
+            : options.stage(services, options.expectedSize() != 0);
     try {
       upload = new ChunkUpload(staging.allocator(), staging.policy(), options.expectedSize());
       stepBytes = (part == null ? CHUNKS_PER_COMMIT : 1) * staging.policy().chunkBytes();
-      stream =
-          new ContentWriter(
-              title,
-              services,
-              staging.policy(),
-              fixed == null ? upload : fixed.places(staging.lease()));
+      stream = new ContentWriter(title, services, staging.policy(), upload);
     } catch (Throwable e) { // even for OutOfMemoryError, or the lease would be renewed forever
       staging.close();
       throw e;
@@ -136,10 +124,7 @@ public final class StreamingWriter implements AutoCloseable {
 
   public void reserve(long bytes) throws AshlarException {
     promisedBytes = bytes;
-    if (bytes >= MIN_RESERVED_BYTES
-        && fixed == null
-        && services.level().recentlyAtLeast(FeatureLevel.PENDING_USAGE)
-        && hasQuota()) {
+    if (bytes >= MIN_RESERVED_BYTES && hasQuota()) {
       staging.allocator().reserve();
     }
   }
@@ -199,15 +184,11 @@ public final class StreamingWriter implements AutoCloseable {
     return size() - start;
   }
 
-  /** Leaves a hole. Returns false, and does nothing, if the caller must write zeros instead. */
-  public boolean trySkip(long bytes) throws AshlarException {
-    if (fixed != null) {
-      return false;
-    }
+  /** Leaves a hole. */
+  public void skip(long bytes) throws AshlarException {
     seal();
     MutableFile file = rest != null ? rest : continueAfter(stream.takeSealed());
     file.resize(size() + bytes);
-    return true;
   }
 
   public void pause() throws AshlarException {
@@ -247,7 +228,7 @@ public final class StreamingWriter implements AutoCloseable {
 
   /** Continues after the servers of a chunk failed, or when the policy lacks disks. */
   private void recover(AshlarException failure) throws AshlarException {
-    if (failure.code() != ErrorCode.CONFLICT || fixed != null) {
+    if (failure.code() != ErrorCode.CONFLICT) {
       throw failure;
     }
     stream.handOver(services, sealed -> continueAfter(sealed)::write, upload::discard);
@@ -333,11 +314,6 @@ public final class StreamingWriter implements AutoCloseable {
     }
     committedBytes.addAndGet(sealed.stream().mapToLong(CommittedChunk::length).sum());
     CommitFiles.Leased leased = lease.target(ExtentCommand.LATEST, name != null);
-    if (fixed != null) {
-      CommitFiles.File prefix =
-          new CommitFiles.File(leased, List.of(), committedBytes.get(), modifiedNs, name);
-      return fixed.commit(lease.commit(0, sealed, prefix, ExtentCommand.Allocation.NONE)).attr();
-    }
     ChunkUpload.Result chunks = upload.result(sealed);
     for (int rewrites = 0; ; rewrites++) {
       CommitFiles.File file =
@@ -349,8 +325,8 @@ public final class StreamingWriter implements AutoCloseable {
               name);
       try {
         return services
-            .commits()
-            .send(lease.commit(0, chunks.chunks(), file, ExtentCommand.Allocation.NONE), false)
+            .masters()
+            .commit(lease.commit(0, chunks.chunks(), file, ExtentCommand.Allocation.NONE))
             .attr();
       } catch (AshlarException e) {
         Extent rejected = chunks.rejectedBy(e).orElse(null);

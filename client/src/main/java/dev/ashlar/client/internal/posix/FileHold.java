@@ -4,7 +4,6 @@ import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
@@ -86,7 +85,7 @@ final class FileHold {
       if (opened.epoch() != 0 || wish != LeaseWish.RECALL) {
         return opened;
       }
-      if (freeing && hold != null && services.level().atLeast(FeatureLevel.LEASE_BREAKING)) {
+      if (freeing && hold != null) {
         PosixCommand urge = new PosixCommand.UrgeRecall(hold, inode);
         services.masters().run(urge);
       }

@@ -4,11 +4,9 @@ import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.bounded.BoundedMap;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -17,7 +15,6 @@ import dev.ashlar.protocol.message.NodeRequest;
 import java.util.List;
 import java.util.Objects;
 import java.util.SequencedMap;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,9 +48,6 @@ public final class NodeQueries {
   /** Answers a query, if there is one, and checks up to {@link NodeRequest#MAX_LINKS} links. */
   public NodeReply.Answer ask(@Nullable MasterRequest query, List<NodeRequest.Link> links)
       throws AshlarException {
-    if (!services.level().recentlyAtLeast(FeatureLevel.NODE_QUERIES)) {
-      return askSeparately(query, links);
-    }
     long askedNs = services.world().nanoTime();
     MasterClient masters = services.masters();
     NodeReply.Answer answer =
@@ -61,33 +55,6 @@ public final class NodeQueries {
             new NodeRequest.Query(masters.clientId(), links, query), NodeReply.Answer.class);
     answer.details().forEach(details -> remember(new Known(details, askedNs)));
     return answer;
-  }
-
-  private NodeReply.Answer askSeparately(
-      @Nullable MasterRequest query, List<NodeRequest.Link> links) throws AshlarException {
-    IntStream.Builder stale = IntStream.builder();
-    for (int i = 0; i < links.size(); i++) {
-      NodeRequest.Link link = links.get(i);
-      MasterReply found =
-          askSeparately(new MasterRequest.Lookup(link.parent(), link.name()), List.of()).reply();
-      if (!(found instanceof MasterReply.AttrReply reply && reply.attr().inode() == link.inode())) {
-        stale.add(i);
-      }
-    }
-    int[] staleLinks = stale.build().toArray();
-    try {
-      return new NodeReply.Answer(
-          query == null ? null : services.masters().query(query, MasterReply.class),
-          null,
-          staleLinks,
-          List.of());
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return new NodeReply.Answer(
-          null, new ErrorReply(e.code(), e.getMessage()), staleLinks, List.of());
-    }
   }
 
   private synchronized void remember(Known fact) {

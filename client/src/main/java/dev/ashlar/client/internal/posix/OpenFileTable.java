@@ -9,7 +9,6 @@ import dev.ashlar.client.internal.session.Detached;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.bounded.BoundedMap;
 import dev.ashlar.protocol.message.Attr;
@@ -136,7 +135,7 @@ public final class OpenFileTable {
     lease.checkOpen();
     SharedFile file = use(inode);
     try {
-      if (restricted && services.level().atLeast(FeatureLevel.POSIX_PERMISSIONS)) {
+      if (restricted) {
         recordRights(file, writable);
       }
       return writable ? file.openForWriting(restricted) : file.openForReading(sender);
@@ -239,7 +238,7 @@ public final class OpenFileTable {
 
   /** Makes a file survive the removal of its last name, if it is open. */
   public void retain(long inode) throws AshlarException {
-    if (find(inode).isPresent() && services.level().hasExtents()) {
+    if (find(inode).isPresent()) {
       SharedFile file = use(inode);
       try {
         file.retain();
@@ -305,9 +304,7 @@ public final class OpenFileTable {
   /** Like {@link #lookupQuery}, for a listing. */
   public MasterRequest listingQuery(MasterRequest.ReadDir query) throws AshlarException {
     long[] own = journaledInodes();
-    return own.length == 0 || !services.level().recentlyAtLeast(FeatureLevel.NODE_QUERIES)
-        ? query
-        : new CommittedRequest.CommittedListing(query, own);
+    return own.length == 0 ? query : new CommittedRequest.CommittedListing(query, own);
   }
 
   private synchronized long[] journaledInodes() {

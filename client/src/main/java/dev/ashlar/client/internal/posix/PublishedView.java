@@ -7,7 +7,6 @@ import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Mutex;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -126,10 +125,8 @@ final class PublishedView {
    */
   private @Nullable Attr lastAttr() throws AshlarException {
     var query = new NodeRequest.GetDeleted(inode);
-    return services.level().atLeast(FeatureLevel.NODE_QUERIES)
-        ? Calls.orNull(
-            () -> services.masters().attr(query), ErrorCode.NOT_FOUND, ErrorCode.PERMISSION)
-        : null;
+    return Calls.orNull(
+        () -> services.masters().attr(query), ErrorCode.NOT_FOUND, ErrorCode.PERMISSION);
   }
 
   /**

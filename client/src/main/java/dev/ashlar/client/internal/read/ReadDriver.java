@@ -62,8 +62,7 @@ final class ReadDriver implements AutoCloseable {
       services.stats().blockReads.increment();
       // Reads under a range token cannot be batched, because the server masks each reply.
       if (request.length() > ReadBlocks.MAX_BYTES
-          || request.range.place().token().rights() == BlockToken.READ_RANGES
-          || !services.readHealth().takesBatches(request.place.server())) {
+          || request.range.place().token().rights() == BlockToken.READ_RANGES) {
         sendTogether(List.of(request));
         continue;
       }
@@ -200,10 +199,6 @@ final class ReadDriver implements AutoCloseable {
     if (requests.size() == 1 || silent) {
       requests.forEach(request -> onOutcome(request, reply, error));
       return;
-    }
-    if (error != null
-        && (error.code() == ErrorCode.UNSUPPORTED_VERSION || error.code() == ErrorCode.INVALID)) {
-      services.readHealth().recordRefusedBatch(requests.getFirst().place.server());
     }
     // A server may also end a batch before the first read that fails.
     for (BlockRequest request :

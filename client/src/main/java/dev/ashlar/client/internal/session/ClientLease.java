@@ -2,7 +2,6 @@ package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Command;
@@ -207,7 +206,6 @@ public final class ClientLease implements AutoCloseable {
       return lease;
     }
     checkOpen();
-    services.level().requireExtents("Writing shared files, locking or watching");
     try (var _ = opening.lock(services.config().masterDeadline())) {
       lease = current();
       if (lease != 0) {
@@ -223,7 +221,7 @@ public final class ClientLease implements AutoCloseable {
   }
 
   private Command openCommand() throws AshlarException {
-    return grace.toSeconds() > 0 && services.level().atLeast(FeatureLevel.GRACE_PERIODS)
+    return grace.toSeconds() > 0
         ? new PosixCommand.OpenClientLeaseWithGrace((int) grace.toSeconds())
         : new PosixCommand.OpenClientLease();
   }

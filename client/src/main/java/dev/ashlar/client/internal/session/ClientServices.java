@@ -22,9 +22,7 @@ public record ClientServices(
     ClientSettings config,
     World world,
     MasterClient masters,
-    CommitSender commits,
     RpcSender blocks,
-    ClusterLevel level,
     BufferPool pool,
     WriteBackMemory writeBack,
     MemoryBudget readAhead,
@@ -37,6 +35,10 @@ public record ClientServices(
     ReportedSlices reported,
     KeepAlive keepAlive,
     Counters stats) {
+
+  public ClusterLevel level() {
+    return masters.level();
+  }
 
   /**
    * Grows while the cluster accepts this client's writes. Operations that wait for other writes

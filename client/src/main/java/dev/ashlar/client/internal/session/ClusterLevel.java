@@ -1,9 +1,7 @@
 package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.FeatureRequest;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -13,24 +11,24 @@ public final class ClusterLevel {
   private static final long TRUSTED_NS = 3_000_000_000L;
 
   private final MasterClient masters;
-  private final AtomicInteger known = new AtomicInteger(FeatureLevel.INITIAL);
+  private final AtomicInteger known = new AtomicInteger();
 
   private volatile long askedNs;
 
-  public ClusterLevel(MasterClient masters) {
+  ClusterLevel(MasterClient masters) {
     this.masters = masters;
     this.askedNs = masters.world().nanoTime() - TRUSTED_NS;
   }
 
-  /** The cluster's level, capped at the highest that this client knows. Asks while it is lower. */
+  /**
+   * The cluster's level, capped at the highest that this client knows. Asks while it is lower.
+   * Fails for a cluster that is older than the previous release.
+   */
   public int current() throws AshlarException {
     if (known.get() < FeatureLevel.LATEST) {
       var query = new FeatureRequest.GetFeatures();
-      int level =
-          Calls.orElse(
-              () -> masters.query(query, FeatureReply.Features.class).level(),
-              FeatureLevel.INITIAL,
-              ErrorCode.UNSUPPORTED_VERSION); // the master predates feature levels
+      int level = masters.query(query, FeatureReply.Features.class).level();
+      FeatureLevel.requireSupported(level);
       known.accumulateAndGet(Math.min(level, FeatureLevel.LATEST), Math::max);
       askedNs = masters.world().nanoTime();
     }
@@ -56,12 +54,8 @@ public final class ClusterLevel {
         : atLeast(level);
   }
 
-  public boolean hasExtents() throws AshlarException {
-    return atLeast(FeatureLevel.EXTENTS);
-  }
-
-  /** Fails with an error that names {@code feature} and the remedy unless files have extents. */
-  public void requireExtents(String feature) throws AshlarException {
-    require(FeatureLevel.EXTENTS, feature);
+  /** Fails for a cluster that is older than the previous release. */
+  void requireSupported() throws AshlarException {
+    var _ = atLeast(FeatureLevel.PREVIOUS);
   }
 }

@@ -3,7 +3,6 @@ package dev.ashlar.client.internal.session;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.RoutineActions;
@@ -15,6 +14,7 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -63,7 +63,7 @@ public final class MasterClient implements AutoCloseable {
   private final Duration deadline;
   private final Duration tryTimeout;
   private final String host;
-  private final Fallback fallback;
+  private final ClusterLevel level;
   private final AtomicReference<@Nullable CompletableFuture<Session>> opening =
       new AtomicReference<>();
   private final GuardScope guards = new GuardScope(this);
@@ -74,20 +74,13 @@ public final class MasterClient implements AutoCloseable {
   private volatile boolean closed;
   private volatile boolean delegating;
 
-  /** Null unless this client runs a snapshot schedule or replication rounds. */
-  private volatile @Nullable ClusterLevel routine;
+  /** Whether this client runs a snapshot schedule or replication rounds. */
+  private volatile boolean isRoutine;
 
   private volatile @Nullable Duration maxOutage;
 
   /** Whether a request has reached {@link #maxOutage}, and no leader has answered since. */
   private volatile boolean leaderMissing;
-
-  /** Emulates a query that older masters do not support. */
-  public interface Fallback {
-
-    /** Returns empty if the query cannot be emulated. */
-    Optional<MasterReply> answer(MasterClient masters, MasterRequest query) throws AshlarException;
-  }
 
   /** A session that is open at the masters. */
   private record Session(long client, SeqWindow window) {}
@@ -98,9 +91,7 @@ public final class MasterClient implements AutoCloseable {
       LeaderFinder finder,
       Duration deadline,
       Duration tryTimeout,
-      String host,
-      Fallback fallback) {
-    this.fallback = fallback;
+      String host) {
     this.world = world;
     this.clientId = newId(world);
     this.transport = transport;
@@ -111,6 +102,11 @@ public final class MasterClient implements AutoCloseable {
     this.deadline = deadline;
     this.tryTimeout = tryTimeout;
     this.host = host;
+    this.level = new ClusterLevel(this);
+  }
+
+  public ClusterLevel level() {
+    return level;
   }
 
   /** Identifies this client in commands, leases and pins. It changes when a session expires. */
@@ -166,9 +162,9 @@ public final class MasterClient implements AutoCloseable {
     delegating = true;
   }
 
-  /** Sends later commands about snapshots as routine, once the cluster's level allows that. */
-  public void markAsRoutine(ClusterLevel level) {
-    routine = level;
+  /** Sends later commands about snapshots as routine. */
+  public void markAsRoutine() {
+    isRoutine = true;
   }
 
   /** Sends a query to the leader. {@code expected} is the type of the reply. */
@@ -184,9 +180,6 @@ public final class MasterClient implements AutoCloseable {
     try {
       reply = expect(new Attempts(deadline).run(request), expected, request);
     } catch (AshlarException e) {
-      if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
-        return expect(fallback.answer(this, request).orElseThrow(() -> e), expected, request);
-      }
       if (!Retry.isOutage(e)) {
         pins.confirm(request); // a name that is missing is an answer too
       }
@@ -221,12 +214,8 @@ public final class MasterClient implements AutoCloseable {
     }
   }
 
-  private Function<MasterRequest.Submit, MasterRequest> envelope(Command command)
-      throws AshlarException {
-    ClusterLevel level = routine;
-    return level != null
-            && (RoutineActions.covers(command) || RoutineActions.replacesVolume(command))
-            && level.recentlyAtLeast(FeatureLevel.ROUTINE_EVENTS)
+  private Function<MasterRequest.Submit, MasterRequest> envelope(Command command) {
+    return isRoutine && (RoutineActions.covers(command) || RoutineActions.replacesVolume(command))
         ? MasterRequest.SubmitRoutine::new
         : plain -> plain;
   }
@@ -255,6 +244,10 @@ public final class MasterClient implements AutoCloseable {
   public <T extends MasterReply> T submitUntilDecided(Command command, Class<T> expected)
       throws AshlarException {
     return submit(command, expected, Duration.ofNanos(Long.MAX_VALUE), plain -> plain);
+  }
+
+  public FilesCommitted commit(CommitFiles commit) throws AshlarException {
+    return submit(commit, FilesCommitted.class);
   }
 
   /** Submits a command without a result. */
@@ -374,6 +367,8 @@ public final class MasterClient implements AutoCloseable {
 
   private Session open(CompletableFuture<Session> outcome) throws AshlarException {
     try {
+      // An older cluster would apply the commands without the guards on which this client relies.
+      level.requireSupported();
       Session fresh = new Session(clientId, new SeqWindow());
       submit(
           fresh,

@@ -1,12 +1,8 @@
 package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.ClientProcess;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
-import dev.ashlar.protocol.message.FeatureReply;
-import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorRequest;
 import java.util.List;
@@ -23,9 +19,6 @@ public final class MasterFeed implements AutoCloseable {
   private final WorkerThread worker;
   private final List<Consumer<List<String>>> listeners = new CopyOnWriteArrayList<>();
   private volatile @Nullable ClientProcess process;
-
-  /** Whether the leader knows the request. An older one would log a warning for each. */
-  private volatile boolean supported;
 
   public MasterFeed(MasterClient masters) {
     this.masters = masters;
@@ -46,16 +39,7 @@ public final class MasterFeed implements AutoCloseable {
   }
 
   public List<String> refresh() throws AshlarException {
-    if (!supported) {
-      var features =
-          masters.queryBriefly(new FeatureRequest.GetFeatures(), FeatureReply.Features.class);
-      if (features.supported() < FeatureLevel.EVENTS) {
-        throw new AshlarException(
-            ErrorCode.UNSUPPORTED_VERSION, "The leading master is older than 0.6.0: update it");
-      }
-    }
     ClientProcess self = process;
-    supported = false; // after a failure, another master may lead
     List<String> present =
         masters
             .queryBriefly(
@@ -64,7 +48,6 @@ public final class MasterFeed implements AutoCloseable {
                     : new MonitorRequest.ReportClient(self),
                 MonitorReply.MasterAddresses.class)
             .addresses();
-    supported = true;
     masters.useMasters(present);
     listeners.forEach(listener -> listener.accept(present));
     return present;

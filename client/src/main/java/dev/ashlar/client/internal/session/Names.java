@@ -52,9 +52,4 @@ public final class Names {
     }
     return directory;
   }
-
-  /** Whether the commands below feature level 4 can express a name. */
-  public static boolean isPlain(Name name) {
-    return name.weight() == 0 && !name.condition().expectsFile();
-  }
 }

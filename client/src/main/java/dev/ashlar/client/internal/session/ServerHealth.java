@@ -40,12 +40,6 @@ public final class ServerHealth {
   /** The interval between probes of a suspect disk or server. */
   private static final long PROBE_INTERVAL_NS = 2_000 * MS;
 
-  /**
-   * A server that has refused a batch of reads is asked again after this time, in case it was
-   * upgraded.
-   */
-  private static final long NO_BATCHES_NS = 60_000 * MS;
-
   /** A writer waits several times the usual latency, because dropping a block costs a repair. */
   private static final int WRITE_PATIENCE_FACTOR = 6;
 
@@ -64,7 +58,6 @@ public final class ServerHealth {
   private record NoDetour(long[] slowDisks, long atNs) {}
 
   private final Map<String, Backoff> failedServers = new ConcurrentHashMap<>();
-  private final Map<String, Long> refusedBatchNs = new ConcurrentHashMap<>();
   private final Map<Long, Disk> disks = new ConcurrentHashMap<>();
   private final Map<Policy, NoDetour> noDetours = new ConcurrentHashMap<>();
   private final Map<Long, Long> detouredNs = new ConcurrentHashMap<>();
@@ -267,15 +260,5 @@ public final class ServerHealth {
    */
   public long writePatienceNs(BlockPlace place) {
     return disk(place).writePatienceNs;
-  }
-
-  /** Records that a server is too old for batched reads. It logs a warning for each. */
-  public void recordRefusedBatch(String address) {
-    refusedBatchNs.put(address, nanoClock.getAsLong());
-  }
-
-  public boolean takesBatches(String address) {
-    Long refusedNs = refusedBatchNs.get(address);
-    return refusedNs == null || nanoClock.getAsLong() - refusedNs > NO_BATCHES_NS;
   }
 }

@@ -1,7 +1,6 @@
 package dev.ashlar.client.internal.stripe;
 
 import dev.ashlar.protocol.BlockKey;
-import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkReply;
@@ -53,8 +52,7 @@ final class BlockStream {
   private final int index;
   private final BlockPlace place;
   private final BlockKey key;
-  private int[] crcs;
-  private boolean keptKnown;
+  private int[] crcs = {};
   private int nextBatch;
   private final ArrayDeque<Send> inFlight = new ArrayDeque<>();
   private boolean sealSent;
@@ -69,19 +67,11 @@ final class BlockStream {
   private @Nullable String failure;
   private boolean sealed;
 
-  /**
-   * Creates a stream that has sent nothing.
-   *
-   * @param keptCrcs the checksums of the slices shared with the base version; null if they are
-   *     unknown
-   */
-  BlockStream(ChunkWrite chunk, int index, BlockPlace place, int @Nullable [] keptCrcs) {
+  BlockStream(ChunkWrite chunk, int index, BlockPlace place) {
     this.chunk = chunk;
     this.index = index;
     this.place = place;
     this.key = new BlockKey(chunk.place().chunk(), chunk.place().version(), index);
-    this.keptKnown = keptCrcs != null || chunk.keep() == 0;
-    this.crcs = keptCrcs == null ? new int[0] : keptCrcs;
   }
 
   ChunkWrite chunk() {
@@ -134,22 +124,9 @@ final class BlockStream {
     return failure != null || sealed || (chunk.complete() && chunk.blockLength(index) == 0);
   }
 
-  /**
-   * Whether the checksums of the whole block are known. Those of shared slices may be known only to
-   * the server.
-   */
-  boolean checksumsKnown() {
-    return keptKnown || chunk.blockLength(index) == 0;
-  }
-
-  /** CRC root of the block as written, if {@link #checksumsKnown}. */
+  /** CRC root of the block as written. */
   int root() {
     return Checksums.root(crcs, crcs.length, chunk.blockLength(index));
-  }
-
-  /** Checksums of all slices so far, if {@link #checksumsKnown}. */
-  int[] crcs() {
-    return crcs;
   }
 
   /**
@@ -197,8 +174,8 @@ final class BlockStream {
         place.disk(),
         chunk.place().group(),
         chunk.place().token(),
-        chunk.base(),
-        chunk.keep(),
+        0,
+        0,
         batch.blockOffset(),
         batch.usedCrcs(index),
         sealSent);
@@ -211,8 +188,8 @@ final class BlockStream {
         place.disk(),
         chunk.place().group(),
         chunk.place().token(),
-        chunk.base(),
-        chunk.keep(),
+        0,
+        0,
         chunk.blockLength(index));
   }
 
@@ -264,21 +241,8 @@ final class BlockStream {
     if (s.length() != length) {
       return "it sealed " + s.length() + " bytes of " + length;
     }
-    if (keptKnown) {
-      if (s.root() != root()) {
-        return "the checksums of the sealed block differ from the data sent";
-      }
-    } else {
-      int kept = BlockLayout.slices(chunk.keep());
-      if (s.crcs().length != kept + crcs.length
-          || !Arrays.equals(crcs, 0, crcs.length, s.crcs(), kept, s.crcs().length)) {
-        return "the checksums of the sealed block differ from the data sent";
-      }
-      if (s.root() != Checksums.root(s.crcs(), s.crcs().length, length)) {
-        return "the root of the sealed block does not match its checksums";
-      }
-      crcs = s.crcs();
-      keptKnown = true;
+    if (s.root() != root()) {
+      return "the checksums of the sealed block differ from the data sent";
     }
     sealed = true;
     return null;

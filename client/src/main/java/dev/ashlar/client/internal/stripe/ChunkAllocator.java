@@ -182,7 +182,7 @@ public final class ChunkAllocator implements AutoCloseable {
     }
   }
 
-  /** Implements {@link ChunkPlaces#findDetour}. */
+  /** Implements {@link ChunkUpload#findDetour}. */
   @Nullable ChunkPlace allocateDetour(Policy policy, long failedGroup) throws AshlarException {
     ChunkPlace place = requestDetour(policy, failedGroup);
     // A disk that was slow a while ago is better than none.

@@ -13,7 +13,6 @@ import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.rpc.RpcReply;
 import io.netty.buffer.ByteBuf;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -59,7 +58,7 @@ final class ChunkSender implements AutoCloseable {
   private final String name;
   private final ClientServices services;
   private final Policy policy;
-  private final ChunkPlaces places;
+  private final ChunkUpload places;
   private final StripeCoder coder;
   private final WriteErrors errors;
   private final Mailbox<BlockStream.Send> mailbox;
@@ -68,10 +67,9 @@ final class ChunkSender implements AutoCloseable {
   private final Set<Long> failedGroups = new LinkedHashSet<>();
   private final Map<ChunkWrite, Long> firstFailureNs = new HashMap<>();
   private final List<ChunkWrite> abandoned = new ArrayList<>();
-  private @Nullable ChunkWrite lastSealed;
   private boolean restarting;
 
-  ChunkSender(String name, ClientServices services, Policy policy, ChunkPlaces places) {
+  ChunkSender(String name, ClientServices services, Policy policy, ChunkUpload places) {
     this.name = name;
     this.services = services;
     this.mailbox = new Mailbox<>(services.world());
@@ -99,11 +97,6 @@ final class ChunkSender implements AutoCloseable {
     return taken;
   }
 
-  /** The chunk that was sealed last. */
-  @Nullable ChunkWrite lastSealed() {
-    return lastSealed;
-  }
-
   /**
    * Starts a chunk. Disks may have filled up or failed since the leader chose them, so a chunk with
    * too few is relocated now, before it has any data.
@@ -111,7 +104,7 @@ final class ChunkSender implements AutoCloseable {
   void begin(ChunkWrite chunk) throws AshlarException {
     dropAvoidedDisks(chunk);
     inFlight.add(chunk);
-    if (chunk.hasTooFewBlocks() || chunk.keep() == 0 && hasRecentFailures(chunk.place())) {
+    if (chunk.hasTooFewBlocks() || hasRecentFailures(chunk.place())) {
       restart(chunk, null);
     }
     while (needsDetour(chunk)) {
@@ -364,9 +357,6 @@ final class ChunkSender implements AutoCloseable {
         all.remove();
         firstFailureNs.remove(chunk);
         sealed.put(chunk.index(), chunk.committed());
-        if (lastSealed == null || lastSealed.index() <= chunk.index()) {
-          lastSealed = chunk;
-        }
         chunk.free();
       }
     }
@@ -398,11 +388,10 @@ final class ChunkSender implements AutoCloseable {
         // leader says so here, once it has learned of the full ones.
         Waits.sleep(services.world(), FULL_DISK_REPORT_MS);
         avoidGroupOf(chunk);
-        places.requireReplacement(chunk.index(), avoidedGroups());
+        places.requireReplacement(avoidedGroups());
       }
       throw errors.dataEvicted(chunk, failures);
     }
-    long kept = chunk.keptBytes();
     List<StripeBatch> batches = List.copyOf(chunk.batches());
     boolean complete = chunk.complete();
     try {
@@ -424,7 +413,6 @@ final class ChunkSender implements AutoCloseable {
       throw e;
     }
     try {
-      copySharedStripes(chunk, kept);
       resend(chunk, batches, complete);
     } catch (Throwable e) { // including OutOfMemoryError
       batches.forEach(
@@ -521,9 +509,7 @@ final class ChunkSender implements AutoCloseable {
   }
 
   private void avoidGroupOf(ChunkWrite chunk) {
-    if (chunk.base() == 0) {
-      failedGroups.add(chunk.place().group());
-    }
+    failedGroups.add(chunk.place().group());
   }
 
   private long[] avoidedGroups() {
@@ -535,39 +521,6 @@ final class ChunkSender implements AutoCloseable {
     List<BlockPlace> disks = place.blocks().stream().filter(BlockPlace::reachable).toList();
     long healthy = disks.size() - disks.stream().filter(services.writeHealth()::isAvoided).count();
     return disks.size() >= policy.minimumBlocks() && healthy < policy.minimumBlocks();
-  }
-
-  /**
-   * Reads the leading stripes that the first attempt shared with the committed version, and sends
-   * them as new data.
-   */
-  private void copySharedStripes(ChunkWrite chunk, long kept) throws AshlarException {
-    long start = chunk.index() * policy.chunkBytes();
-    ByteBuffer buffer = ByteBuffer.allocate(kept == 0 ? 0 : policy.stripeBytes());
-    for (long at = 0; at < kept; at += policy.stripeBytes()) {
-      places.readCommitted(start + at, buffer.clear());
-      buffer.flip();
-      StripeBatch batch =
-          new StripeBatch(
-              policy, services.pool(), chunk.length() / policy.k(), 1, policy.stripeBytes());
-      reserveUrgently(batch);
-      try {
-        while (buffer.hasRemaining()) {
-          for (ByteBuffer space : batch.space(buffer.remaining())) {
-            int count = space.remaining();
-            space.put(buffer.slice(buffer.position(), count));
-            buffer.position(buffer.position() + count);
-            var _ = batch.filled(count);
-          }
-        }
-        coder.encodeAll(batch);
-      } catch (Throwable e) { // the chunk does not own it yet
-        batch.free();
-        throw e;
-      }
-      chunk.add(batch, false);
-      push(chunk);
-    }
   }
 
   /** Releases all memory. Later replies are discarded. */

@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Supplies newly staged chunks for a byte stream, and maps the stream to their slots. */
-public final class ChunkUpload implements ChunkPlaces {
+public final class ChunkUpload {
   /** How often data is written again after commits have rejected its chunks. */
   public static final int MAX_REWRITES = 3;
 
@@ -135,36 +135,42 @@ public final class ChunkUpload implements ChunkPlaces {
     }
   }
 
-  @Override
-  public ChunkPlace take(int index) throws AshlarException {
+  /** The chunk at this position of the stream. */
+  ChunkPlace take(int index) throws AshlarException {
     // Past the expected end, the allocations grow with the stream.
     long wanted = index < expectedChunks ? expectedChunks - index : index;
     int count = (int) Math.min(wanted, MAX_ALLOCATION_BYTES / policy.chunkBytes());
     return assign(index, allocator.take(policy, count));
   }
 
-  @Override
-  public ChunkPlace reallocate(int index, long[] avoidGroups) throws AshlarException {
+  /** A replacement for a chunk whose servers failed. The old chunk is deleted soon. */
+  ChunkPlace reallocate(int index, long[] avoidGroups) throws AshlarException {
     return assign(index, allocator.allocate(policy, 1, avoidGroups));
   }
 
-  @Override
-  public @Nullable ChunkPlace findDetour(long failedGroup) throws AshlarException {
+  /**
+   * Stages a chunk on disks that can take all of its blocks, for {@link #takeDetour} or {@link
+   * #declineDetour}. Returns null if there are none. Fails with CONFLICT if only a narrower code
+   * has such disks.
+   */
+  @Nullable ChunkPlace findDetour(long failedGroup) throws AshlarException {
     return isLastAttempt ? null : allocator.allocateDetour(policy, failedGroup);
   }
 
-  @Override
-  public ChunkPlace takeDetour(int index, ChunkPlace detour) {
+  /** Like {@link #reallocate}, with the result of {@link #findDetour}. */
+  ChunkPlace takeDetour(int index, ChunkPlace detour) {
     return assign(index, detour);
   }
 
-  @Override
-  public void declineDetour(ChunkPlace detour) {
+  void declineDetour(ChunkPlace detour) {
     allocator.discard(detour.index());
   }
 
-  @Override
-  public void requireReplacement(int index, long[] avoidGroups) throws AshlarException {
+  /**
+   * Fails as {@link #reallocate} would, such as with NO_SPACE. It keeps the chunk, because a stream
+   * that is {@linkplain ContentWriter#handOver handed over} reads that back.
+   */
+  void requireReplacement(long[] avoidGroups) throws AshlarException {
     allocator.discard(allocator.allocate(policy, 1, avoidGroups).index());
   }
 

@@ -31,7 +31,6 @@ final class ChunkWrite {
   private final List<BlockStream> streams = new ArrayList<>();
   private final List<StripeBatch> batches = new ArrayList<>();
   private ChunkPlace place;
-  private long keep;
   private long length;
   private boolean complete;
   private int restarts;
@@ -46,24 +45,15 @@ final class ChunkWrite {
   /** Whether this attempt must not be committed, because other disks can take all blocks. */
   private boolean superseded;
 
-  /**
-   * Creates a chunk of which nothing has been sent.
-   *
-   * @param keepStripes the leading stripes that are shared with {@code place.base()}
-   * @param keptCrcs per block, the checksums of the shared slices; null if they are unknown
-   */
-  ChunkWrite(Policy policy, ChunkPlace place, long keepStripes, int @Nullable [][] keptCrcs) {
+  ChunkWrite(Policy policy, ChunkPlace place) {
     this.policy = policy;
     this.place = place;
-    this.keep = keepStripes * policy.cellBytes();
-    this.length = keepStripes * policy.stripeBytes();
-    addStreams(keptCrcs);
+    addStreams();
   }
 
-  private void addStreams(int @Nullable [][] keptCrcs) {
+  private void addStreams() {
     for (int i = 0; i < policy.width(); i++) {
-      BlockStream stream =
-          new BlockStream(this, i, place.blocks().get(i), keptCrcs == null ? null : keptCrcs[i]);
+      BlockStream stream = new BlockStream(this, i, place.blocks().get(i));
       streams.add(stream);
       if (!stream.place().reachable()) {
         stream.fail("has no disk at present");
@@ -72,13 +62,9 @@ final class ChunkWrite {
     }
   }
 
-  /**
-   * Starts over on another placement group, without shared stripes. All batches must be added
-   * again.
-   */
+  /** Starts over on another placement group. All batches must be added again. */
   void restart(ChunkPlace elsewhere) {
     place = elsewhere;
-    keep = 0;
     length = 0;
     complete = false;
     full = null;
@@ -89,7 +75,7 @@ final class ChunkWrite {
     expired = false;
     streams.clear();
     batches.clear();
-    addStreams(null);
+    addStreams();
   }
 
   /** The number of relocations after server failures. */
@@ -124,7 +110,7 @@ final class ChunkWrite {
 
   /** Whether enough blocks are live to read the chunk back, though perhaps not to commit it. */
   boolean decodable() {
-    return liveBlocks() >= policy.k() && !rootsUnknown();
+    return liveBlocks() >= policy.k();
   }
 
   ChunkPlace place() {
@@ -135,20 +121,6 @@ final class ChunkWrite {
     return place.index();
   }
 
-  /** The version with which stripes are shared, or 0 if there is none. */
-  long base() {
-    return keep == 0 ? 0 : place.base();
-  }
-
-  long keep() {
-    return keep;
-  }
-
-  /** The data bytes that are shared. */
-  long keptBytes() {
-    return keep * policy.k();
-  }
-
   List<BlockStream> streams() {
     return streams;
   }
@@ -157,7 +129,7 @@ final class ChunkWrite {
     return batches;
   }
 
-  /** The data bytes so far, including shared ones. */
+  /** The data bytes so far. */
   long length() {
     return length;
   }
@@ -268,15 +240,7 @@ final class ChunkWrite {
 
   /** Whether too many blocks failed for the chunk to be committed. */
   boolean hasTooFewBlocks() {
-    return superseded || liveBlocks() < policy.minimumBlocks() || rootsUnknown();
-  }
-
-  /**
-   * Whether only a failed server knew the checksums of a block's shared slices. The commit needs
-   * every root.
-   */
-  private boolean rootsUnknown() {
-    return streams.stream().anyMatch(block -> block.failure() != null && !block.checksumsKnown());
+    return superseded || liveBlocks() < policy.minimumBlocks();
   }
 
   /** Whether every block is durable or has failed. */
@@ -354,13 +318,6 @@ final class ChunkWrite {
         onMember,
         onReplacement,
         roots);
-  }
-
-  /**
-   * The slice checksums of each block. Requires {@link #ended} and not {@link #hasTooFewBlocks}.
-   */
-  int[][] crcs() {
-    return streams.stream().map(BlockStream::crcs).toArray(int[][]::new);
   }
 
   void free() {

@@ -36,7 +36,7 @@ public final class ContentWriter implements AutoCloseable {
 
   private final String name;
   private final Policy policy;
-  private final ChunkPlaces places;
+  private final ChunkUpload places;
   private final StripeCoder coder;
   private final ChunkSender sender;
   private final int largestBatch;
@@ -50,7 +50,7 @@ public final class ContentWriter implements AutoCloseable {
    *
    * @param name the file's name, for messages
    */
-  public ContentWriter(String name, ClientServices services, Policy policy, ChunkPlaces places)
+  public ContentWriter(String name, ClientServices services, Policy policy, ChunkUpload places)
       throws AshlarException {
     long memory = services.config().memoryBytes();
     long stripe = (long) policy.width() * policy.cellBytes();
@@ -210,26 +210,11 @@ public final class ContentWriter implements AutoCloseable {
     while (sender.inFlight() >= MAX_CHUNKS_IN_FLIGHT) {
       sender.awaitReplies();
     }
-    extend(places.take(Math.toIntExact(size / policy.chunkBytes())), 0, null);
-  }
-
-  /**
-   * Continues the stream in a chunk whose first stripes are shared with its committed version.
-   *
-   * @param keptCrcs per block, the checksums of the shared slices; null if they are unknown
-   */
-  public void extend(ChunkPlace place, long keptStripes, int @Nullable [][] keptCrcs)
-      throws AshlarException {
-    ChunkWrite started = new ChunkWrite(policy, place, keptStripes, keptCrcs);
+    ChunkPlace place = places.take(Math.toIntExact(size / policy.chunkBytes()));
+    ChunkWrite started = new ChunkWrite(policy, place);
     sender.begin(started);
     chunk = started;
     size = place.index() * policy.chunkBytes() + started.length();
-  }
-
-  /** Per block, the slice checksums of the chunk that was sealed last; null if there is none. */
-  public int @Nullable [][] lastCrcs() {
-    ChunkWrite last = sender.lastSealed();
-    return last == null ? null : last.crcs();
   }
 
   /**

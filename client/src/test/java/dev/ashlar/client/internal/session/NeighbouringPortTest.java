@@ -7,9 +7,12 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.FeatureReply;
+import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -63,9 +66,12 @@ final class NeighbouringPortTest {
           }
           served.add(message);
           Message reply =
-              message instanceof MasterRequest.GetStatus
-                  ? new MasterReply.StatusReply(status)
-                  : new MasterReply.Done();
+              switch (message) {
+                case MasterRequest.GetStatus _ -> new MasterReply.StatusReply(status);
+                case FeatureRequest.GetFeatures _ ->
+                    new FeatureReply.Features(FeatureLevel.LATEST, FeatureLevel.LATEST, false, 0);
+                default -> new MasterReply.Done();
+              };
           return CompletableFuture.completedFuture(new RpcReply(reply, Unpooled.EMPTY_BUFFER));
         };
     return AshlarFileSystem.connect(

@@ -28,7 +28,7 @@ class ChunkWriteTest {
     }
     BlockToken token = new BlockToken(1, 1, 3, 1, 1, 0, 0, new byte[0]);
     ChunkPlace place = new ChunkPlace(0, 1, 1, 0, 0, 0, 1, 1, places, new int[0], token);
-    return new ChunkWrite(policy, place, 0, null);
+    return new ChunkWrite(policy, place);
   }
 
   /**

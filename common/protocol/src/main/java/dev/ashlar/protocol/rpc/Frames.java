@@ -27,8 +27,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class Frames {
   static final int MAGIC = 0x4153484C;
+
+  /** The version of the previous release. All earlier releases had it too. */
   static final int OLDEST_VERSION = 1;
-  static final int VERSION = 1;
+
+  /** Each release has its own, so that a later one can refuse it in the greeting. */
+  static final int VERSION = 2;
+
   static final int GREETING_BYTES = 7;
 
   /** Length, kind, id, header length. */

@@ -6,7 +6,6 @@ import dev.ashlar.cli.internal.ProcessesQuery;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.DiskDetails;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReport;
@@ -15,7 +14,6 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.ScrubReply;
-import java.util.List;
 import java.util.Map;
 
 /** The leader's answers about the cluster, fetched together. */
@@ -46,7 +44,7 @@ public record ClusterSnapshot(
         fs.admin().inventory(),
         DiskDetailsQuery.fetch(fs.admin()),
         fs.admin().scrubStatus(),
-        fetchActivity(fs),
+        fs.admin().activity(),
         ProcessesQuery.fetch(fs.admin()),
         fs.admin().protection(),
         fs.admin().archive().testedMs());
@@ -54,12 +52,5 @@ public record ClusterSnapshot(
 
   public HealthReport health() {
     return diagnosis.report();
-  }
-
-  private static MonitorReply.Activity fetchActivity(AshlarFileSystem fs) throws AshlarException {
-    return Calls.orElse(
-        fs.admin()::activity,
-        new MonitorReply.Activity(List.of(), List.of()),
-        ErrorCode.UNSUPPORTED_VERSION); // during a rolling upgrade
   }
 }

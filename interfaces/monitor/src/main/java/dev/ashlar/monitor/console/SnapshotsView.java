@@ -2,7 +2,6 @@ package dev.ashlar.monitor.console;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.Comparator;
@@ -51,10 +50,7 @@ record SnapshotsView(
   static SnapshotsView read(
       AshlarFileSystem fs, long snapshotOffset, long volumeOffset, long scheduleOffset)
       throws AshlarException {
-    List<TreeReply.Snapshot> all =
-        fs.featureLevel() < FeatureLevel.SNAPSHOTS
-            ? List.of()
-            : fs.snapshots().listWithSafetySnapshots(0);
+    List<TreeReply.Snapshot> all = fs.snapshots().listWithSafetySnapshots(0);
     Map<TreeReply.Snapshot, Protection> protections = new HashMap<>();
     fs.snapshots()
         .protections(all)

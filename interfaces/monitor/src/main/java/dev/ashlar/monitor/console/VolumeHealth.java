@@ -3,9 +3,7 @@ package dev.ashlar.monitor.console;
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.monitor.cluster.ClusterReader;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.VolumeFiles;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.health.PolicyMargin;
 import dev.ashlar.protocol.message.HealthReport;
@@ -37,14 +35,9 @@ record VolumeHealth(String state, @Nullable Integer spareDisks) {
               .anyMatch(
                   r -> HealthCode.DATA_LOST.matches(r) || HealthCode.DATA_UNAVAILABLE.matches(r));
       return new Source(
-          Calls.orElse(
-              () ->
-                  admin
-                      .monitor(
-                          new MonitorRequest.GetPolicyMargins(), MonitorReply.PolicyMargins.class)
-                      .policies(),
-              List.of(),
-              ErrorCode.UNSUPPORTED_VERSION),
+          admin
+              .monitor(new MonitorRequest.GetPolicyMargins(), MonitorReply.PolicyMargins.class)
+              .policies(),
           anyUnreadable ? RiskView.read(reader, List.of(), List.of()) : null);
     }
 

@@ -37,11 +37,6 @@ public enum PolicyAction {
     return this == LIST_BUCKET || this == LIST_BUCKET_VERSIONS;
   }
 
-  /** A gateway before 0.7.0 takes a policy with any other action for one that allows nothing. */
-  public boolean isKnownToOlderGateways() {
-    return this == GET_OBJECT || this == LIST_BUCKET || this == GET_BUCKET_LOCATION;
-  }
-
   @Override
   public String toString() {
     return text;

@@ -13,7 +13,6 @@ import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockKey;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -33,7 +32,6 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -278,12 +276,7 @@ public final class BlockReportProcessor {
   }
 
   private void markDamaged(List<DiskBlock> wrong, List<DiskBlock> unreadable) {
-    var _ =
-        metadata.propose(
-            metadata.level() >= FeatureLevel.DISK_RECORDS
-                ? reported.command(wrong, unreadable, metadata.world().nanoTime())
-                : new LogCommand.BlocksMissing(
-                    Stream.concat(wrong.stream(), unreadable.stream()).toList()));
+    var _ = metadata.propose(reported.command(wrong, unreadable, metadata.world().nanoTime()));
   }
 
   private List<DiskBlock> committed(String server, List<BadBlock> blocks, boolean unreadable) {

@@ -5,7 +5,6 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.DigestRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Failure;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -36,7 +35,7 @@ public final class DigestAudit {
 
   /** Examines the next few groups and proposes at most one command. */
   public void run(Topology topology) {
-    if (!running.isDone() || metadata.level() < FeatureLevel.JOURNAL) {
+    if (!running.isDone()) {
       return;
     }
     int examined = 0;

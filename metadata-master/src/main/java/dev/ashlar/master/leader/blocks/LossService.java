@@ -14,7 +14,6 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.LossReply;
 import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.MasterReply;
@@ -38,12 +37,6 @@ public final class LossService {
 
   /** To be called after a read barrier. */
   public Message answer(LossRequest request, Tokens tokens) throws AshlarException {
-    if (metadata.level() < FeatureLevel.SALVAGE) {
-      throw new AshlarException(
-          ErrorCode.UNSUPPORTED_VERSION,
-          FeatureLevel.tooLow(
-              metadata.level(), FeatureLevel.SALVAGE, "Repairing or accepting a loss"));
-    }
     ClusterView view = misplaced.addTo(liveness.snapshot());
     return switch (request) {
       case LossRequest.PlanSalvage m ->

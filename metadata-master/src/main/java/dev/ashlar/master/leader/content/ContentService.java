@@ -10,7 +10,6 @@ import dev.ashlar.master.state.NamespaceQueries;
 import dev.ashlar.master.state.SessionQueries;
 import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Rows.SliceRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -34,7 +33,6 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -46,11 +44,6 @@ public final class ContentService {
 
   /** The most extents that are returned when an S3 object is opened. */
   private static final int FIRST_EXTENTS = 16;
-
-  /**
-   * Covers changes that were timestamped before a reader opened the file but applied afterwards.
-   */
-  private static final long MARGIN_MS = 60_000;
 
   private static final long[] NONE = {};
 
@@ -84,7 +77,7 @@ public final class ContentService {
     return upgrade.healthReasons();
   }
 
-  public void heard(MasterRequest.Heartbeat h) {
+  public void heard(MasterRequest.Heartbeat h) throws AshlarException {
     upgrade.reported(h.server(), h.featureLevel());
   }
 
@@ -206,8 +199,7 @@ public final class ContentService {
     try {
       return metadata.read(t -> {
         Extents reply = new ExtentQueries(t, view, tokens).extents(m);
-        long fromNs = TimeUnit.MILLISECONDS.toNanos(metadata.world().wallMs() - MARGIN_MS);
-        pin(t, m.inode(), reply.version(), fromNs);
+        pins.pin(m.inode(), reply.version());
         return reply;
       });
     } finally {
@@ -215,17 +207,8 @@ public final class ContentService {
     }
   }
 
-  private void pin(Tables t, long inode, long version, long fromNs) {
-    pins.pin(inode, version);
-    if (t.level() < FeatureLevel.EXTENTS) {
-      SliceRow slice = t.slice(inode);
-      pins.pinBlocks(inode, version, slice == null ? 0 : slice.pack(), fromNs);
-    }
-  }
-
   private MasterReply renew(Renew m) {
-    metadata.inspect(
-        t -> m.pins().forEach(pin -> pin(t, pin.inode(), pin.version(), Long.MIN_VALUE)));
+    m.pins().forEach(pin -> pins.pin(pin.inode(), pin.version()));
     return new MasterReply.Alive(
         leases.renewHeld(m.client(), m.epochs(), NONE, NONE),
         metadata.read(t -> new SessionQueries(t).lapsedEpochs(m.epochs())),
@@ -233,10 +216,6 @@ public final class ContentService {
   }
 
   private static MasterReply features(Tables t) {
-    if (t.level() < FeatureLevel.EXTENTS) {
-      return new FeatureReply.Features(t.level(), FeatureLevel.LATEST, false, t.cluster().chunks());
-    }
-    int remaining = t.unmigratedChunks(FeatureReply.MAX_COUNTED);
-    return new FeatureReply.Features(t.level(), FeatureLevel.LATEST, remaining > 0, remaining);
+    return new FeatureReply.Features(t.level(), FeatureLevel.LATEST, false, 0);
   }
 }

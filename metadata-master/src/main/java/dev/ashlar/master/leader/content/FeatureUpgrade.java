@@ -2,7 +2,6 @@ package dev.ashlar.master.leader.content;
 
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.raft.Replicator.Member;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -44,9 +43,12 @@ public final class FeatureUpgrade {
     beganNs = clock.getAsLong();
   }
 
-  /** Records the level in a chunk server's heartbeat. */
-  public void reported(String server, int level) {
+  /** Records the level in a chunk server's heartbeat. Fails if its release is too old. */
+  public void reported(String server, int level) throws AshlarException {
     reports.put(server, new Report(level, clock.getAsLong()));
+    if (level < FeatureLevel.PREVIOUS) {
+      throw FeatureLevel.tooOld("Chunk server " + server);
+    }
   }
 
   /** Names the chunk servers that were started with an older release after the upgrade. */
@@ -54,9 +56,7 @@ public final class FeatureUpgrade {
     int level = metadata.level();
     long now = clock.getAsLong();
     return reports.entrySet().stream()
-        .filter(e ->
-            Math.max(FeatureLevel.INITIAL, e.getValue().level) < level
-                && now - e.getValue().atNs < REPORT_LIFE_NS)
+        .filter(e -> e.getValue().level < level && now - e.getValue().atNs < REPORT_LIFE_NS)
         .map(Map.Entry::getKey)
         .sorted()
         .map(server ->
@@ -78,9 +78,7 @@ public final class FeatureUpgrade {
       return;
     }
     List<String> obstacles = serverObstacles(ignoredServers);
-    for (Member member : metadata.replicator().members()) {
-      masterObstacle(member.name(), masters).ifPresent(obstacles::add);
-    }
+    obstacles.addAll(masterObstacles(metadata, masters));
     if (!obstacles.isEmpty()) {
       throw new AshlarException(
           ErrorCode.CONFLICT,
@@ -121,8 +119,14 @@ public final class FeatureUpgrade {
     return obstacles;
   }
 
-  private static Optional<String> masterObstacle(String name, Masters masters) {
+  /** Names each master that is not known to support the latest level, and the remedy. */
+  public static List<String> masterObstacles(Metadata metadata, Masters masters) {
+    return metadata.replicator().members().stream()
+        .flatMap(member -> masterObstacle(member.name(), masters).stream())
+        .toList();
+  }
 
+  private static Optional<String> masterObstacle(String name, Masters masters) {
     try {
       return masters.supportedLevel(name) >= FeatureLevel.LATEST
           ? Optional.empty()

@@ -6,7 +6,6 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
@@ -75,8 +74,7 @@ final class DiskTracker {
       DiskRow row = topology.disks().get(report.disk());
       if (report.disk() != 0 && claim(h.server(), report, row, now)) {
         Disk disk = store(h.server(), report, arrival.wasAway(), now);
-        if (!disk.isOpening()
-            && (!report.ssd() || topology.level() >= FeatureLevel.DEVICE_CLASSES)) {
+        if (!disk.isOpening()) {
           register(disk, row, arrival.first(), commands);
         }
       }

@@ -16,7 +16,6 @@ import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.DecodeException;
@@ -166,7 +165,7 @@ public final class Metadata {
   /** Completes with the state machine's reply, or fails with a {@link ReplicationException}. */
   public CompletableFuture<Message> propose(LogCommand command) {
     int needed = FeatureGate.neededLevel(command);
-    if (needed > FeatureLevel.INITIAL && needed > level()) {
+    if (needed > level()) {
       return CompletableFuture.completedFuture(FeatureGate.refusal(command, level()));
     }
     return append(command)

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.Command;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
@@ -28,8 +29,10 @@ final class FeatureUpgradeTest {
   private final FeatureUpgrade upgrade = new FeatureUpgrade(metadata, () -> now);
 
   @BeforeEach
-  void level1Cluster() throws AshlarException {
-    metadata.proposeAndWait(new LogCommand.InitCluster(1, "mirror-1", 1, new byte[32]));
+  void clusterOfThePreviousRelease() throws AshlarException {
+    metadata.proposeAndWait(
+        new ContentLogCommand.InitAtLevel(
+            new LogCommand.InitCluster(1, "mirror-1", 1, new byte[32]), FeatureLevel.PREVIOUS));
     metadata.proposeAndWait(new LogCommand.RegisterServer("s1", "s1:1", "", 0));
   }
 
@@ -38,16 +41,16 @@ final class FeatureUpgradeTest {
         assertThrows(AshlarException.class, () -> upgrade.raise(List.of(ignored), masters))
             .getMessage();
     assertTrue(message.contains(reason), message);
-    assertEquals(FeatureLevel.INITIAL, metadata.level());
+    assertEquals(FeatureLevel.PREVIOUS, metadata.level());
   }
 
   @Test
   void theLevelRisesOnlyOnceEveryServerSupportsIt() throws AshlarException {
     refused("not heard from s1", UPDATED);
-    upgrade.reported("s1", 0);
+    upgrade.reported("s1", FeatureLevel.PREVIOUS);
     refused("s1 runs an older version", UPDATED, "s1");
     upgrade.reported("s1", FeatureLevel.LATEST);
-    refused("m1 runs an older version", _ -> 0);
+    refused("m1 runs an older version", _ -> FeatureLevel.PREVIOUS);
     refused(
         "m1 is unreachable",
         _ -> {
@@ -55,6 +58,15 @@ final class FeatureUpgradeTest {
         });
     upgrade.raise(List.of(), UPDATED);
     assertEquals(FeatureLevel.LATEST, metadata.level());
+  }
+
+  @Test
+  void aChunkServerBeforeThePreviousReleaseIsRefusedAndNamed() {
+    AshlarException e =
+        assertThrows(
+            AshlarException.class, () -> upgrade.reported("s1", FeatureLevel.PREVIOUS - 1));
+    assertTrue(e.getMessage().startsWith("Chunk server s1 runs a release before"), e::getMessage);
+    assertEquals("SERVER_OUTDATED", upgrade.healthReasons().getFirst().code());
   }
 
   @Test
@@ -69,7 +81,7 @@ final class FeatureUpgradeTest {
 
   @Test
   void healthNamesAServerThatReturnsWithAnOlderVersion() throws AshlarException {
-    upgrade.reported("s1", 0);
+    upgrade.reported("s1", FeatureLevel.PREVIOUS);
     assertEquals(List.of(), upgrade.healthReasons());
     upgrade.reported("s1", FeatureLevel.LATEST);
     upgrade.raise(List.of(), UPDATED);
@@ -81,11 +93,12 @@ final class FeatureUpgradeTest {
   }
 
   @Test
-  void newCommandsStayOutOfALevel1Log() {
+  void newCommandsStayOutOfTheLogUntilTheLevelRises() {
+    var guarded = new Command.Guarded(List.of(), new Command.Unlink(1, "a"));
     AshlarException e =
         assertThrows(
             AshlarException.class,
-            () -> metadata.proposeAndWait(new ContentLogCommand.PurgeFiles(new long[0])));
+            () -> metadata.proposeAndWait(new LogCommand.ClientCommand(1, 1, 0, guarded, "")));
     assertTrue(e.getMessage().contains("ashlar upgrade"), e::getMessage);
   }
 }

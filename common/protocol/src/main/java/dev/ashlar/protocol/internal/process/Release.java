@@ -6,13 +6,13 @@ import dev.ashlar.protocol.internal.text.SafeText;
 public final class Release {
   public static final String VERSION = "0.8.0";
 
+  /** The only earlier release whose programs work with this one. */
+  public static final String PREVIOUS = "0.7.0";
+
   private Release() {}
 
-  /** Servers before 0.6.0 report only their feature level. */
-  public static String of(String reported, int featureLevel) {
-    if (!reported.isEmpty()) {
-      return SafeText.of(reported, 32);
-    }
-    return featureLevel >= 3 ? "0." + featureLevel + ".0" : "before 0.3.0";
+  /** The release that a peer has reported, made safe to print. */
+  public static String of(String reported) {
+    return reported.isEmpty() ? "before " + PREVIOUS : SafeText.of(reported, 32);
   }
 }

@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.Retry;
@@ -104,9 +103,6 @@ public record Attachments(AshlarFileSystem fs, Volumes volumes, VolumeName volum
 
   /** Returns the node's attachment, which may be an earlier one, or else one that keeps it out. */
   public Attachment attach(String node, Access access) throws AshlarException {
-    if (access == Access.MOVABLE) {
-      FeatureLevel.require(fs.featureLevel(), FeatureLevel.MOVABLE_MAPPINGS, "A movable mapping");
-    }
     return retry().call(() -> tryAttach(node, access));
   }
 
@@ -155,7 +151,7 @@ public record Attachments(AshlarFileSystem fs, Volumes volumes, VolumeName volum
     Command.Unlink link = new Command.Unlink(attachment.directory, attachment.name);
     if (log != null && attachment.access == Access.EXCLUSIVE) {
       volumes.detachByForce(volume, link.parent(), link.name(), attachment.inode);
-    } else if (log != null && fs.featureLevel() >= FeatureLevel.CONDITIONAL_DETACH) {
+    } else if (log != null) {
       fs.detach(new Command.Detach(link, attachment.inode, log, List.of()));
     } else {
       fs.guard()

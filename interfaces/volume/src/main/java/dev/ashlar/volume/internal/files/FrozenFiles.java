@@ -2,7 +2,6 @@ package dev.ashlar.volume.internal.files;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.CommandChannel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -21,7 +20,7 @@ public record FrozenFiles(AshlarFileSystem fs) {
    * @return the new files, in the order of their sources
    */
   public List<Attr> freeze(long directory, List<Source> sources) throws AshlarException {
-    CommandChannel channel = fs.commandChannel(FeatureLevel.VOLUME_STORES, "Freezing a file");
+    CommandChannel channel = fs.commandChannel();
     ExtentCommand.Freeze command =
         new ExtentCommand.Freeze(
             directory,
@@ -41,7 +40,7 @@ public record FrozenFiles(AshlarFileSystem fs) {
       long inode, long expectedVersion, long sourceInode, String xattr, byte[] value)
       throws AshlarException {
     var _ =
-        fs.commandChannel(FeatureLevel.VOLUME_STORES, "Replacing a snapshot")
+        fs.commandChannel()
             .submit(
                 new ExtentCommand.ReplaceSnapshot(
                     inode, expectedVersion, sourceInode, new CommitFiles.Xattr(xattr, value)),

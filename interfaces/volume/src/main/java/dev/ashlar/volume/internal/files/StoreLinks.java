@@ -4,7 +4,6 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
@@ -103,7 +102,7 @@ public record StoreLinks(VolumeDirectory directory, String volume) {
    * leaves them to the job if the name is in use again, or if the directory keeps changing.
    */
   public void unlinkAll(List<VolumeDirectory.Link> links) throws AshlarException {
-    if (links.isEmpty() || directory.fs().featureLevel() < FeatureLevel.VOLUME_STORES) {
+    if (links.isEmpty()) {
       return; // a replica can have stores at a lower level
     }
     Set<StoreName> former =

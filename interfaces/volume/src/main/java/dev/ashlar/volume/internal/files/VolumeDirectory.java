@@ -3,7 +3,6 @@ package dev.ashlar.volume.internal.files;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
@@ -101,7 +100,7 @@ public record VolumeDirectory(AshlarFileSystem fs, World world, long inode) {
               .toList();
       try {
         expected =
-            fs.commandChannel(FeatureLevel.VOLUME_STORES, "Removing the files of a store")
+            fs.commandChannel()
                 .submit(new UnlinkStoreFiles(inode, expected, next), MasterReply.AttrReply.class)
                 .attr()
                 .version();

@@ -14,7 +14,6 @@ import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.block.NbdDriver;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.text.ShellWords;
@@ -252,8 +251,6 @@ public final class MapAction {
       // A frozen writer is no longer listed, and could wake after this host has cached its blocks.
       call.volumes().detachByForce(name);
     } else if (in.has("movable") && !readOnly) {
-      FeatureLevel.require(
-          call.fs().featureLevel(), FeatureLevel.MOVABLE_MAPPINGS, "A movable mapping");
       claim =
           Claim.issue(call.fs(), call.volumes().identity(name), RealWorld.INSTANCE.secure())
               .number();

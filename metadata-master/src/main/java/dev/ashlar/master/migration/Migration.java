@@ -1,0 +1,61 @@
+package dev.ashlar.master.migration;
+
+import dev.ashlar.master.state.ContentLogCommand;
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.UsageLedger;
+import dev.ashlar.protocol.FeatureLevel;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The table of migrations, in the order in which they run. The rows themselves tell what is left of
+ * each, and each step is one Raft entry. So any leader can continue after a crash.
+ */
+public enum Migration {
+  /** Releases before 0.7.0. Each earlier entry of the log keeps the rules of its own level. */
+  LEVEL("raising the feature level to " + FeatureLevel.LATEST),
+
+  /** Release 0.1.0 stored a file as chunks of a fixed size. */
+  EXTENTS("converting the files of release 0.1.0 to extents"),
+
+  /** Releases before 0.4.0 kept no totals of directories. */
+  USAGE("counting the usage of directories");
+
+  private static final int ROWS_PER_STEP = 500;
+
+  private final String activity;
+
+  Migration(String activity) {
+    this.activity = activity;
+  }
+
+  /** The first one that is not complete. A cluster that has no metadata yet needs none. */
+  public static Optional<Migration> next(Tables t) {
+    return t.cluster().cluster() == 0
+        ? Optional.empty()
+        : Stream.of(values()).filter(migration -> migration.isPending(t)).findFirst();
+  }
+
+  private boolean isPending(Tables t) {
+    return switch (this) {
+      case LEVEL -> t.level() < FeatureLevel.PREVIOUS;
+      case EXTENTS -> t.unmigratedChunks(1) > 0;
+      case USAGE -> UsageLedger.cursor(t) != UsageLedger.COUNTED;
+    };
+  }
+
+  /** The command that does a bounded part of it. */
+  public LogCommand step() {
+    return switch (this) {
+      case LEVEL -> new ContentLogCommand.RaiseLevel(FeatureLevel.LATEST);
+      case EXTENTS -> new ContentLogCommand.Migrate(ROWS_PER_STEP);
+      case USAGE -> new ContentLogCommand.CountUsage();
+    };
+  }
+
+  /** What it does, for the log and for the clients that wait. */
+  String activity() {
+    return activity;
+  }
+}
