@@ -26,7 +26,7 @@ public sealed interface AccessCommand extends LogCommand.Access {
   record Revoke(String name, long issuedUntilMs) implements AccessCommand {}
 
   /** A {@link Revoke} that is refused if another host has taken the name. */
-  @Tag(7501)
+  @Tag(8601)
   record RevokeHost(KnownHost host, long issuedUntilMs) implements AccessCommand {}
 
   /** Stores credentials that the leader has seen, and drops the names that make room for them. */

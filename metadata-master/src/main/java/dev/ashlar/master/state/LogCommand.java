@@ -82,7 +82,7 @@ public sealed interface LogCommand {
   record SetModes(List<ServerModeRow> servers, List<DiskModeRow> disks) implements LogCommand {}
 
   /** A {@link SetModes} that is refused if another host has taken the name. */
-  @Tag(7500)
+  @Tag(8600)
   record SetHostModes(KnownHost host, SetModes modes) implements LogCommand {}
 
   /** Ends a server's maintenance, unless its deadline is no longer {@code untilMs}. */

@@ -379,8 +379,6 @@ final class AlertTablesTest {
 
   @Test
   void recordedLogOfOptionsAndRoutineEventsReplays() throws Exception {
-    assertEquals(7, FeatureGate.neededLevel(new AlertCommand.ConfigureTarget(PING)));
-    assertEquals(7, FeatureGate.neededLevel(new AlertCommand.AppendRoutineEvent(problem("x"))));
     try (MemoryStore store = new MemoryStore();
         WriteTxn txn = store.write()) {
       RecordedLog.replay("7-notifications", new MetadataState(), txn);
@@ -462,7 +460,6 @@ final class AlertTablesTest {
 
   @Test
   void recordedLogReplays() throws Exception {
-    assertEquals(6, FeatureGate.neededLevel(new AlertCommand.AppendEvents(List.of())));
     try (MemoryStore store = new MemoryStore();
         WriteTxn txn = store.write()) {
       RecordedLog.replay("6-events", new MetadataState(), txn);

@@ -19,7 +19,6 @@ import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
@@ -111,8 +110,6 @@ class FrozenFilesTest {
         ErrorCode.TOO_LARGE, v.w.ask(new Freeze(v.volumes, 0, 0, Collections.nCopies(65, first))));
     assertNull(v.w.tables(t -> t.entry(v.volumes, "vm@a")));
     assertEquals(0, v.w.rows(Table.KEPT_VERSIONS.key()));
-    assertEquals(
-        FeatureLevel.VOLUME_STORES, FeatureGate.neededLevel(v.w.numbered(9, v.freezing(first))));
   }
 
   @Test

@@ -313,10 +313,6 @@ class OldVersionsTest {
 
   @Test
   void recordedLogReplays() throws Exception {
-    assertEquals(
-        6,
-        FeatureGate.neededLevel(
-            new LogCommand.ClientCommand(1, 1, 0, new ObjectCommand.MoveVersion(1, 0), "")));
     for (String log : List.of("6-versions", "6-guards")) {
       try (MemoryStore store = new MemoryStore();
           WriteTxn txn = store.write()) {

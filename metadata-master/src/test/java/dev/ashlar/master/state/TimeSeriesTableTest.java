@@ -17,7 +17,6 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.capacity.HistoryPeriod;
 import dev.ashlar.protocol.internal.capacity.HistoryPoint;
 import dev.ashlar.protocol.internal.capacity.HistoryPoint.Space;
@@ -97,7 +96,6 @@ class TimeSeriesTableTest {
   @Test
   void needsLevel7() {
     var command = new AppendTimeSeries(List.of(point(START_MS, 50, 1)));
-    assertEquals(FeatureLevel.CLUSTER_HISTORY, FeatureGate.neededLevel(command));
     try (StateFixture old = new StateFixture(new MemoryStore(), "rs-2-1", 6)) {
       refused(ErrorCode.UNSUPPORTED_VERSION, old.apply(command));
     }

@@ -19,6 +19,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
@@ -164,9 +165,9 @@ public final class Metadata {
 
   /** Completes with the state machine's reply, or fails with a {@link ReplicationException}. */
   public CompletableFuture<Message> propose(LogCommand command) {
-    int needed = FeatureGate.neededLevel(command);
-    if (needed > level()) {
-      return CompletableFuture.completedFuture(FeatureGate.refusal(command, level()));
+    Optional<ErrorReply> refusal = FeatureGate.refusal(command, level());
+    if (refusal.isPresent()) {
+      return CompletableFuture.completedFuture(refusal.get());
     }
     return append(command)
         .thenCompose(reply ->
