@@ -86,15 +86,18 @@ final class StoredFormatTest {
     unpack("level-4-snapshots", rebooted);
     try (InProcessCluster cluster = storedCluster();
         AshlarFileSystem fs = cluster.connect()) {
-      cluster.start();
-      FixtureSnapshots.verify(fs);
-      cluster.run("fsck", "--verify").mustSucceed();
+      // Once a master runs, its archive replaces the stored backup.
+      cluster.startServer(1);
+      cluster.startServer(3);
       DiskBackups.download(
           List.of(cluster.serverAddress(1), cluster.serverAddress(3)),
           null,
           dir.resolve("backup"),
           _ -> {});
       assertEquals(4, BackupFile.verify(dir.resolve("backup")).featureLevel());
+      cluster.start();
+      FixtureSnapshots.verify(fs);
+      cluster.run("fsck", "--verify").mustSucceed();
     }
   }
 
