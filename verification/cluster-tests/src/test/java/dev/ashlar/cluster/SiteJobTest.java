@@ -95,6 +95,7 @@ class SiteJobTest extends SiteJobs {
   }
 
   @Test
+  @Tag("slow")
   void renamedVolumeGoesOnWithChangesOnlyAndItsOldCopyExpires() throws IOException {
     String renamed = job + "-renamed";
     first.run("volume rename " + other + " " + renamed);
@@ -117,6 +118,7 @@ class SiteJobTest extends SiteJobs {
   }
 
   @Test
+  @Tag("slow")
   void interruptedExpiryLeavesNoWritableVolume() throws IOException {
     first.run("volume rm " + other);
     replicate("");
@@ -133,6 +135,7 @@ class SiteJobTest extends SiteJobs {
   }
 
   @Test
+  @Tag("slow")
   void copyWithALongNameFromAnIncompleteRoundLeavesTheJob() throws IOException {
     String name = job + "-0" + "n".repeat(90);
     first.volumes.create(VolumeName.parse(name), 1 << 20, "");

@@ -12,9 +12,16 @@ import org.junit.jupiter.params.provider.ValueSource;
 class MasterLossTest {
   /** These seeds have no snapshots, which would hide a block that is deleted too early. */
   @ParameterizedTest
-  @ValueSource(longs = {5, 13, 19, 26})
+  @ValueSource(longs = {13, 19})
   @Tag("extended")
   void disksRestoreAllButTheLastSeconds(long seed) {
+    run(seed, /* used= */ false);
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {5, 26})
+  @Tag("slow")
+  void disksDoTheSameWithFurtherSeeds(long seed) {
     run(seed, /* used= */ false);
   }
 
