@@ -110,6 +110,23 @@ final class Catalog {
     return found;
   }
 
+  /**
+   * The path of a volume's log in a locked snapshot of a directory, if its own snapshot hides it.
+   */
+  Optional<String> hiddenBy(VolumeName snapshot) throws AshlarException {
+    for (String directory : frozenDirectories(snapshot)) {
+      if (findIn(directory, snapshot).isPresent() && find(snapshot).isPresent()) {
+        long top = directory.startsWith(DIRECTORY) ? directory() : Attr.ROOT;
+        TreeReply.Protection protection =
+            fs.snapshots().protections(top, snapshot.snapshot()).get(snapshot.snapshot());
+        if (protection != null && protection.lockedUntilMs() != 0) {
+          return Optional.of(directory + "/" + snapshot.volume());
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
   private static List<String> frozenDirectories(VolumeName name) {
     String snapshot = "/" + SnapshotIds.DIRECTORY + "/" + name.snapshot();
     return name.isSnapshot() ? List.of(DIRECTORY + snapshot, snapshot + DIRECTORY) : List.of();

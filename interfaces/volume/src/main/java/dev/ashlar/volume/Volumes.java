@@ -572,4 +572,9 @@ public final class Volumes {
               + "'");
     }
   }
+
+  /** The path of the volume in a locked snapshot of a directory that has the same name, if any. */
+  public Optional<String> lockedNamesake(VolumeName snapshot) throws AshlarException {
+    return catalog.hiddenBy(snapshot);
+  }
 }

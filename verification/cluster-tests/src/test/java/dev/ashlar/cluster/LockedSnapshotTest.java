@@ -18,12 +18,10 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
-import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
-import dev.ashlar.replication.Trees;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
@@ -305,10 +303,17 @@ class LockedSnapshotTest {
     fs.objects("/").versions().setVersioning(bucket, true);
     store(fs, "/erased/k");
     fs.objects("/").versions().move(fs.lookup(bucket, "k").inode(), 0);
-    try (AshlarFileSystem eraser =
-        cluster.connect(cluster.issue(PeerIdentity.of("eraser", IdentityRole.CLIENT)))) {
-      new Trees(eraser, RealWorld.INSTANCE).delete(Attr.ROOT, "erased");
-    }
+    Path eraser = cluster.issueDirectory(PeerIdentity.of("eraser", IdentityRole.CLIENT));
+    cluster
+        .run(
+            "rm",
+            "-r",
+            "--versions",
+            "--no-snapshot",
+            "/erased",
+            "--credentials",
+            eraser.toString())
+        .mustSucceed();
     assertEvent("eraser", "/erased/");
   }
 
@@ -333,5 +338,28 @@ class LockedSnapshotTest {
             .events()
             .stream()
             .anyMatch(event -> event.actor().contains(actor) && event.message().contains(subject)));
+  }
+
+  @Test
+  void ownSnapshotDoesNotSilentlyStandInForALockedOneOfAllVolumes() throws Exception {
+    createVolume("hidden");
+    long directory = fs.resolve("/.volumes").attr().inode();
+    fs.snapshots().create(directory, "safe");
+    volumes.snapshot(new VolumeName("hidden", "safe"));
+    String admin = " --credentials " + fs.credentials().directory();
+    cluster.run(("volume clone hidden@safe before-the-lock" + admin).split(" ", -1)).mustSucceed();
+    fs.snapshots().lock(directory, "safe", Duration.ofHours(1));
+    for (String line :
+        List.of(
+            "volume clone hidden@safe copy",
+            "volume rollback hidden@safe",
+            "volume snapshot restore hidden@safe",
+            "volume export hidden@safe " + dir.resolve("image"))) {
+      Shell.Result refused = cluster.run((line + admin).split(" ", -1));
+      assertTrue(
+          refused.exit() == 1 && refused.err().contains("/.volumes/.snapshots/safe/hidden"),
+          refused::toString);
+    }
+    cluster.run(("volume clone hidden@safe copy --own" + admin).split(" ", -1)).mustSucceed();
   }
 }

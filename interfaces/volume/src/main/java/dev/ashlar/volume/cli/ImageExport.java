@@ -40,12 +40,13 @@ record ImageExport(Volumes volumes, Terminal terminal) {
                   "if recent writes are lost, write the last consistent state before them"),
               VolumeAction.flag(
                   "ambiguous",
-                  "also write a disk that looks like another format; import it with --format raw")),
+                  "also write a disk that looks like another format; import it with --format raw"),
+              VolumeCall.OWN),
           call -> new ImageExport(call.volumes(), call.terminal()).exportImage(call));
 
   /** Returns the exit code. */
   private int exportImage(VolumeCall call) throws UsageException, IOException {
-    VolumeName name = call.name(0);
+    VolumeName name = call.unambiguous(call.name(0));
     String file = call.operand(1);
     boolean skipErrors = call.has("skip-errors");
     try (AttachedVolume volume = attach(name, skipErrors)) {

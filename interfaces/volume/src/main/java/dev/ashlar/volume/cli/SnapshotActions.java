@@ -64,13 +64,14 @@ final class SnapshotActions {
   }
 
   static void rollback(VolumeCall call) throws UsageException, IOException {
+    VolumeName snapshot = call.unambiguous(call.snapshot(0));
     if (call.has("discard")) {
-      call.volumes().rollback(call.snapshot(0));
+      call.volumes().rollback(snapshot);
       return;
     }
     // Scripts that were written for earlier releases expect no output.
     call.volumes()
-        .rollbackWithSafety(call.snapshot(0))
+        .rollbackWithSafety(snapshot)
         .ifPresent(kept ->
             call.terminal()
                 .err()

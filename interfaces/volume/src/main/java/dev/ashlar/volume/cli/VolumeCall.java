@@ -10,6 +10,7 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.volume.VolumeManagers;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
@@ -18,6 +19,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Optional;
 import org.apache.commons.cli.Option;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +31,10 @@ public final class VolumeCall implements AutoCloseable {
   static final Option MANAGER =
       VolumeAction.option(
           "manager", "MANAGER", "assign the volume to this program; see 'volume assign'");
+  static final Option OWN =
+      VolumeAction.flag(
+          "own",
+          "use the volume's own snapshot, although a locked one of a directory has its name");
   public static final Option JSON = VolumeAction.flag("json", "print JSON");
 
   private static final int SECTOR_BYTES = 512;
@@ -96,6 +102,20 @@ public final class VolumeCall implements AutoCloseable {
 
   VolumeName volume(int index) throws UsageException {
     return parseName(operand(index), false);
+  }
+
+  /**
+   * Returns a name whose content is to be used. Whoever may write a volume could otherwise pass off
+   * a snapshot of their own as the locked one.
+   */
+  VolumeName unambiguous(VolumeName name) throws UsageException, IOException {
+    Optional<String> locked = has("own") ? Optional.empty() : volumes().lockedNamesake(name);
+    if (locked.isPresent()) {
+      throw new FailedException(
+          "%s names both a snapshot of the volume and a locked snapshot of a directory. Add --own for the first, or clone the locked one with %s"
+              .formatted(name, ShellWords.command("ashlar cp %s /.volumes/NEW", locked.get())));
+    }
+    return name;
   }
 
   VolumeName snapshot(int index) throws UsageException {

@@ -66,25 +66,29 @@ public final class VolumeCommand extends CompoundCommand {
           VolumeAction.of(
               "clone NAME@SNAP NEW",
               "create a volume from a snapshot without copying data",
-              call -> call.volumes().cloneSnapshot(call.snapshot(0), call.volume(1)),
-              VolumeCall.MANAGER),
+              call ->
+                  call.volumes().cloneSnapshot(call.unambiguous(call.snapshot(0)), call.volume(1)),
+              VolumeCall.MANAGER,
+              VolumeCall.OWN),
           VolumeAction.of(
               "snapshot restore NAME@SNAP",
               "return a detached volume to a snapshot, and keep its present state in a new snapshot",
               call ->
                   call.volumes()
-                      .restore(call.snapshot(0))
+                      .restore(call.unambiguous(call.snapshot(0)))
                       .ifPresent(kept ->
                           call.terminal()
                               .out()
-                              .println("The snapshot " + kept + " keeps the previous state."))),
+                              .println("The snapshot " + kept + " keeps the previous state.")),
+              VolumeCall.OWN),
           VolumeAction.of(
               "rollback NAME@SNAP",
               "return a detached volume to a snapshot, and keep its present state for three days",
               SnapshotActions::rollback,
               VolumeAction.flag(
                   "discard",
-                  "keep no snapshot of the present state; needed if the cluster is too full or that state is damaged")),
+                  "keep no snapshot of the present state; needed if the cluster is too full or that state is damaged"),
+              VolumeCall.OWN),
           VolumeAction.of(
               "rename NAME NEW",
               "rename a detached volume and its snapshots",
