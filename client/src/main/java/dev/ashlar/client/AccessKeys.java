@@ -44,7 +44,7 @@ public final class AccessKeys {
     return create(name, buckets, readOnly, new KeyLimits("", false, 0, "", noBypass));
   }
 
-  /** Limits need feature level 5, and {@link KeyLimits#noBypass} needs level 8. */
+  /** Creates a key with limits. {@link KeyLimits#noBypass} needs feature level 8. */
   public Created create(String name, List<String> buckets, boolean readOnly, KeyLimits limits)
       throws AshlarException {
     AccessKey key =

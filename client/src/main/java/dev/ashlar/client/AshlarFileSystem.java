@@ -27,7 +27,6 @@ import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.client.internal.session.MasterFeed;
 import dev.ashlar.client.internal.session.ReportedSlices;
 import dev.ashlar.client.internal.session.ServerHealth;
-import dev.ashlar.client.internal.session.SessionChannel;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -36,7 +35,6 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.RevocationFeed;
 import dev.ashlar.protocol.internal.Calls;
-import dev.ashlar.protocol.internal.CommandChannel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedRequest;
@@ -61,7 +59,6 @@ import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Spliterator;
 import java.util.Spliterators;
 import java.util.stream.Stream;
@@ -358,9 +355,9 @@ public final class AshlarFileSystem implements AutoCloseable {
   }
 
   /**
-   * Like {@link #stage(long, String, StageOptions)}, but from feature level 6 an interrupted upload
-   * can be resumed: the writer's size tells where to go on. The masters keep what it has written
-   * for two days. Under a quota they keep it for an hour, and in a nearly full cluster not at all.
+   * Like {@link #stage(long, String, StageOptions)}, but an interrupted upload can be resumed: the
+   * writer's size tells where to go on. The masters keep what it has written for two days. Under a
+   * quota they keep it for an hour, and in a nearly full cluster not at all.
    *
    * @param source identifies the content in up to 64 characters. A part of any other is dropped
    * @param fences whether to take the part from a writer whose lease has not yet ended
@@ -385,8 +382,8 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /**
    * Starts a new file at a relative path, such as {@code 2026/12/report}. The commit creates the
-   * directories that are missing then, which needs feature level 4. It follows no symbolic link,
-   * and refuses "." and "..", so the file cannot end up outside {@code directory}.
+   * directories that are missing then. It follows no symbolic link, and refuses "." and "..", so
+   * the file cannot end up outside {@code directory}.
    */
   public FileWriter stageBelow(long directory, String path, StageOptions options)
       throws AshlarException {
@@ -478,7 +475,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   /**
    * Buffers all remaining bytes for {@code offset}; writing past the end leaves a hole. Blocks
    * while the buffer is full. After a failure the position of {@code source} shows how much was
-   * taken: nothing, for up to 4 MiB. Below feature level 2 only the end can be written (INVALID).
+   * taken: nothing, for up to 4 MiB.
    */
   public int write(FileHandle handle, long offset, ByteBuffer source) throws AshlarException {
     return handle.writable().write(offset, source);
@@ -490,16 +487,16 @@ public final class AshlarFileSystem implements AutoCloseable {
   }
 
   /**
-   * Makes all changes so far durable and visible, atomically. From feature level 2 on, a failure
-   * keeps them buffered and the call can be repeated; LEASE_LOST is final.
+   * Makes all changes so far durable and visible, atomically. A failure keeps them buffered and the
+   * call can be repeated; LEASE_LOST is final.
    */
   public Attr fsync(FileHandle handle) throws AshlarException {
     return handle.file().fsync();
   }
 
   /**
-   * Gives the guarantees of {@link #fsync}, but not a version of its own. From feature level 3 on,
-   * frequent small changes go to a journal, which takes one round trip to chunk servers.
+   * Gives the guarantees of {@link #fsync}, but not a version of its own. Frequent small changes go
+   * to a journal, which takes one round trip to chunk servers.
    */
   public void force(FileHandle handle) throws AshlarException {
     if (handle.file() instanceof MutableFile file) {
@@ -528,36 +525,6 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** Makes a range read as zeros and frees its space. Buffered like a write; keeps the size. */
   public void punchHole(FileHandle handle, long offset, long length) throws AshlarException {
     handle.writable().punchHole(offset, length);
-  }
-
-  /**
-   * Punches a hole and publishes only that, which works when a full cluster fails every fsync.
-   *
-   * @deprecated for the volume engine; use {@link #punchHole}
-   */
-  @Deprecated
-  public void punchHoleNow(FileHandle handle, long offset, long length) throws AshlarException {
-    handle.writable().punchHoleNow(offset, length);
-  }
-
-  /**
-   * Lets the handle use the capacity reserved for compaction: only for writes that free space.
-   *
-   * @deprecated for the volume engine
-   */
-  @Deprecated
-  public void useReserve(FileHandle handle, boolean allowed) throws AshlarException {
-    handle.writable().useReserve(allowed);
-  }
-
-  /**
-   * Fails with LEASE_LOST if the handle is fenced. Sends nothing while renewals are on schedule.
-   *
-   * @deprecated for the volume engine; {@link #fsync} reports a lost lease
-   */
-  @Deprecated
-  public void checkLease(FileHandle handle) throws AshlarException {
-    handle.writable().checkLease();
   }
 
   /** Closes the handle and drops its unpublished changes. Does not fail. */
@@ -655,65 +622,9 @@ public final class AshlarFileSystem implements AutoCloseable {
     return masters.usage(inode);
   }
 
-  /**
-   * The version of a file that has no writer. No writer can open the file until {@link
-   * ExtentRequest.LeaseVersion#TERM} after the start of this call. Empty if the file has a writer,
-   * or the cluster cannot promise that. Changes that need no open file, such as a removal, do not
-   * wait.
-   *
-   * @deprecated for the volume engine
-   */
-  @Deprecated
-  public OptionalLong leaseVersion(long inode) throws AshlarException {
-    long version =
-        masters
-            .query(new ExtentRequest.LeaseVersion(inode), ExtentReply.VersionLeased.class)
-            .version();
-    return version < 0 ? OptionalLong.empty() : OptionalLong.of(version);
-  }
-
   /** The host of the client that has a file open for writing, if any. */
   public Optional<String> leaseHolder(long inode) throws AshlarException {
     return Optional.ofNullable(usage(inode).writer());
-  }
-
-  /**
-   * Ends the write lease of a file, if there is one, as if it had expired. Its holder loses the
-   * changes since its last fsync. Needs feature level 4.
-   *
-   * @deprecated for Ashlar's own interfaces; a {@link PosixFileSystem} recalls a lease without a
-   *     loss
-   */
-  @Deprecated
-  public void breakLease(long inode) throws AshlarException {
-    breakLease(inode, "", new byte[0]);
-  }
-
-  /**
-   * Like {@link #breakLease(long)}, but fails with CONFLICT unless an xattr has this value.
-   *
-   * @deprecated for the volume engine
-   */
-  @Deprecated
-  public void breakLease(long inode, String xattr, byte[] expected) throws AshlarException {
-    masters.run(new Command.BreakLease(inode, xattr, expected));
-  }
-
-  /**
-   * Sends the command with which the CSI driver detaches a volume. Needs feature level 5.
-   *
-   * @deprecated for the volume engine
-   */
-  @Deprecated
-  public void detach(Command.Detach command) throws AshlarException {
-    masters.run(command);
-  }
-
-  /**
-   * For Ashlar's own programs. This method is no part of the API, and may change in any release.
-   */
-  public CommandChannel commandChannel() {
-    return new SessionChannel(masters, config.uid(), config.gid());
   }
 
   /** The cluster's {@link FeatureLevel}, or the highest that this client knows if that is lower. */
@@ -781,6 +692,11 @@ public final class AshlarFileSystem implements AutoCloseable {
     return admin;
   }
 
+  /** For Ashlar's own programs. */
+  public InternalOperations internal() {
+    return new InternalOperations(services);
+  }
+
   /** Takes, lists, compares and removes the snapshots of directories. */
   public Snapshots snapshots() {
     return new Snapshots(services);
@@ -808,18 +724,6 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** Why no master has served this client's requests for at least this long; empty if one has. */
   public Optional<String> outage(Duration atLeast) {
     return masters.outage(atLeast);
-  }
-
-  /**
-   * Makes a call fail once no leader has answered it for this long, instead of at the master
-   * deadline. That deadline still bounds other waits, such as those for a lease or for chunk
-   * servers.
-   *
-   * @deprecated for the S3 gateway; use {@link ClientConfig#withMasterDeadline}
-   */
-  @Deprecated
-  public void limitOutageWait(Duration limit) {
-    masters.limitOutageWait(limit);
   }
 
   /** The cluster's raw capacity, and its usable capacity under the default policy. */

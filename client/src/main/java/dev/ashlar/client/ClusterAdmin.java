@@ -116,7 +116,7 @@ public final class ClusterAdmin {
 
   /**
    * Returns a time by which data may expire. It can be late by a day, but one wrong clock cannot
-   * advance it. Below feature level 5, it is the local time.
+   * advance it.
    */
   public Instant trustedTime() throws AshlarException {
     return Instant.ofEpochMilli(
@@ -150,8 +150,8 @@ public final class ClusterAdmin {
 
   /**
    * Declares that this client takes and removes snapshots periodically, as a schedule or a
-   * replication does. From feature level 7, the history records those actions as routine, and
-   * {@code ashlar events} lists them only with {@code --all}.
+   * replication does. The history records those actions as routine, and {@code ashlar events} lists
+   * them only with {@code --all}.
    */
   public void markSnapshotsAsRoutine() {
     masters.markAsRoutine();
@@ -278,8 +278,8 @@ public final class ClusterAdmin {
   }
 
   /**
-   * The metadata backups and the space that they and snapshots keep; nothing below feature level 4.
-   * The state that the archive can restore is the first backup, and has no id or inode.
+   * The metadata backups and the space that they and snapshots keep. The state that the archive can
+   * restore is the first backup, and has no id or inode.
    */
   public RecoveryReply.Protection protection() throws AshlarException {
     RecoveryReply.Protection stored = storedProtection();

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What {@link FileWriter#commit(CommitOptions)} does in the same atomic step as naming the file.
- * Extended attributes and conditions need feature level 4. Immutable.
+ * Immutable.
  */
 public final class CommitOptions {
   /** No extended attributes, no condition, and mode 0755 for missing directories. */
@@ -63,9 +63,8 @@ public final class CommitOptions {
 
   /**
    * Commits the file as an S3 object. {@link ObjectStore#remove} deletes the directories that the
-   * commit creates once they are empty. From feature level 5, the file keeps the owner, mode and
-   * extended attributes of one that it replaces, and follows the versioning and locks of its
-   * bucket.
+   * commit creates once they are empty. The file keeps the owner, mode and extended attributes of
+   * one that it replaces, and follows the versioning and locks of its bucket.
    */
   public CommitOptions withImplicitDirectories() {
     return new CommitOptions(xattrs, condition, directoryMode | CommitFiles.Name.IMPLICIT, owner);

@@ -30,8 +30,7 @@ public final class DirectoryQuotas {
   }
 
   /**
-   * Replaces the limits of a tree. Needs feature level 4, and admin credentials in a secure
-   * cluster.
+   * Replaces the limits of a tree. Needs admin credentials in a secure cluster.
    *
    * @param maxBytes the data in files, without holes; 0 for no limit
    * @param maxFiles files, directories and symbolic links; 0 for no limit
@@ -40,7 +39,7 @@ public final class DirectoryQuotas {
     services.masters().run(new TreeCommand.SetQuota(directory, maxBytes, maxFiles));
   }
 
-  /** Like {@link #set}, for a quota that a copy takes over from its source. It needs level 6. */
+  /** Like {@link #set}, for a quota that a copy takes over from its source. */
   public void setReplicated(long directory, long maxBytes, long maxFiles) throws AshlarException {
     services.masters().run(new TreeCommand.SetReplicatedQuota(directory, maxBytes, maxFiles));
   }
@@ -86,8 +85,8 @@ public final class DirectoryQuotas {
 
   /**
    * Lets this client exceed the quotas in a tree by these amounts while it rebuilds the tree, until
-   * it calls this with zeros or ends. Needs feature level 5 and credentials without a uid. With
-   * credentials for one path, the tree can grow to twice a quota at most.
+   * it calls this with zeros or ends. Needs credentials without a uid. With credentials for one
+   * path, the tree can grow to twice a quota at most.
    */
   public void overdraw(long directory, long bytes, long files) throws AshlarException {
     services.masters().run(new TreeCommand.Overdraw(directory, bytes, files));

@@ -12,11 +12,11 @@ import java.util.List;
  * Reads the version of a file that was current when it was opened. Thread-safe.
  *
  * <p>The version stays readable when the file is changed, replaced or deleted. If it is gone
- * nevertheless (below feature level 2, or after this client was cut off for longer than a lease),
- * reading fails with {@link dev.ashlar.protocol.ErrorCode#CONFLICT}: open it again and start over.
- * Lost, slow or corrupt blocks are reconstructed transparently, as far as the policy tolerates.
- * Beyond that, reading fails with DATA_LOST, or with DATA_AWAY while enough blocks are on servers
- * that are only unreachable.
+ * nevertheless (after this client was cut off for longer than a lease), reading fails with {@link
+ * dev.ashlar.protocol.ErrorCode#CONFLICT}: open it again and start over. Lost, slow or corrupt
+ * blocks are reconstructed transparently, as far as the policy tolerates. Beyond that, reading
+ * fails with DATA_LOST, or with DATA_AWAY while enough blocks are on servers that are only
+ * unreachable.
  */
 public interface FileReader extends AutoCloseable {
   /** Attributes of the version that is read. */

@@ -27,10 +27,7 @@ public interface FileWriter extends WritableByteChannel {
     return transferFrom(source, Long.MAX_VALUE);
   }
 
-  /**
-   * Leaves a hole: {@code bytes} that read as zeros and take no space. A cluster below feature
-   * level 2 stores the zeros.
-   */
+  /** Leaves a hole: {@code bytes} that read as zeros and take no space. */
   default void skip(long bytes) throws AshlarException {
     long end = Ranges.end(size(), bytes, Long.MAX_VALUE);
     ByteBuffer zeros = ByteBuffer.allocate((int) Math.min(bytes, 256 << 10));
@@ -47,8 +44,8 @@ public interface FileWriter extends WritableByteChannel {
 
   /**
    * Declares the total bytes to be written, excluding holes, and reserves them in the quotas. If
-   * they do not fit, this fails with NO_SPACE and discards the file. Sizes under 1 MiB, and all
-   * sizes below feature level 5, are checked only by the commit.
+   * they do not fit, this fails with NO_SPACE and discards the file. Sizes under 1 MiB are checked
+   * only by the commit.
    */
   default void reserve(long bytes) throws AshlarException {}
 

@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The directories below a root as buckets, and their files as objects; see {@link ObjectCommand}.
- * Get this object from {@link AshlarFileSystem#objects}. It needs feature level 4, and credentials
- * without limits. Thread-safe.
+ * Get this object from {@link AshlarFileSystem#objects}. It needs credentials without limits.
+ * Thread-safe.
  */
 public final class ObjectStore {
   /** The directory of the buckets, unless a gateway is given another. */

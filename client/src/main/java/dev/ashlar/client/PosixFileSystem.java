@@ -346,10 +346,7 @@ public final class PosixFileSystem implements Closeable {
     remove(rename, newParent, noReplace || exchange ? null : newName);
   }
 
-  /**
-   * Renames, and leaves the character device 0:0 under the old name, as overlayfs needs. Needs
-   * feature level 4.
-   */
+  /** Renames, and leaves the character device 0:0 under the old name, as overlayfs needs. */
   public void renameWithWhiteout(
       long parent, String name, long newParent, String newName, boolean noReplace, Owner owner)
       throws AshlarException {
@@ -421,7 +418,7 @@ public final class PosixFileSystem implements Closeable {
 
   /**
    * Creates a file without a name, as O_TMPFILE does, and opens it for writing. It is deleted when
-   * it is closed, unless {@link #link} has named it. Needs feature level 4.
+   * it is closed, unless {@link #link} has named it.
    */
   public OpenFile createUnnamed(long directory, int mode, Owner owner) throws AshlarException {
     writeBack.order(false);

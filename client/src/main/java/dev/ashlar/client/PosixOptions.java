@@ -3,10 +3,7 @@ package dev.ashlar.client;
 import dev.ashlar.protocol.message.PosixCommand;
 import java.time.Duration;
 
-/**
- * Options of a {@link PosixFileSystem}; start from {@link #DEFAULT}. Both have an effect from
- * feature level 4 on.
- */
+/** Options of a {@link PosixFileSystem}; start from {@link #DEFAULT}. */
 public final class PosixOptions {
   /** No grace period and no write-back. */
   public static final PosixOptions DEFAULT = new PosixOptions(Duration.ZERO, false);

@@ -34,8 +34,8 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The snapshots of directories. Get this object from {@link AshlarFileSystem#snapshots}. It needs
- * feature level 4, and is thread-safe.
+ * The snapshots of directories. Get this object from {@link AshlarFileSystem#snapshots}.
+ * Thread-safe.
  *
  * <p>A snapshot is read like any other directory, from its {@linkplain Snapshot#root root} or under
  * the path {@code DIR/.snapshots/NAME}. Its files can be cloned.
@@ -105,7 +105,7 @@ public final class Snapshots {
 
   /**
    * Prevents the removal or change of a snapshot for a term from now. Fails with the reason
-   * SNAPSHOT_LOCKED if its lock would be shortened. Locks and holds need feature level 5.
+   * SNAPSHOT_LOCKED if its lock would be shortened.
    */
   public void lock(long directory, String name, Duration term) throws AshlarException {
     masters().run(new TreeCommand.LockSnapshot(directory, name, millis(term), ClockReading.NONE));
@@ -135,7 +135,7 @@ public final class Snapshots {
 
   /**
    * Holds a snapshot while it is being read, for which read-only credentials suffice. Holds nothing
-   * below feature level 5, in a read-only cluster, or if the credentials cover only a part of it.
+   * in a read-only cluster, or if the credentials cover only a part of it.
    */
   public Hold holdWhileOpen(long directory, String name) throws AshlarException {
     ClientLease lease = new ClientLease(services, Duration.ZERO);
@@ -206,7 +206,7 @@ public final class Snapshots {
     return listProtections(0, "");
   }
 
-  /** The copies in which nothing acts by itself. Below feature level 6 there are none. */
+  /** The copies in which nothing acts by itself. */
   public TreeReply.Copies copies() throws AshlarException {
     return services.masters().query(new TreeRequest.ListCopies(), TreeReply.Copies.class);
   }
@@ -249,7 +249,7 @@ public final class Snapshots {
 
   /**
    * The parts that a directory or volume has in replication jobs, and those of the directories that
-   * contain it. There are none below feature level 7.
+   * contain it.
    *
    * @param directory 0 for the whole cluster, which needs credentials without limits
    * @param volume empty for the directory itself, or the name of a volume in it
@@ -292,7 +292,7 @@ public final class Snapshots {
   /**
    * The snapshots that {@code ashlar sync} and {@code ashlar rm} have taken before large deletions,
    * in one directory, or in all for 0. They expire by themselves, and go with their directory, so
-   * {@link #list} leaves them out. There are none below feature level 7.
+   * {@link #list} leaves them out.
    */
   public List<TreeReply.SafetySnapshot> safetySnapshots(long directory) throws AshlarException {
     List<TreeReply.SafetySnapshot> all = new ArrayList<>();
@@ -380,12 +380,12 @@ public final class Snapshots {
     masters().run(schedule);
   }
 
-  /** Replaces all settings of a schedule. A retention or a lock needs feature level 5. */
+  /** Replaces all settings of a schedule. */
   public void configure(TreeCommand.ConfigureSchedule s) throws AshlarException {
     masters().run(s);
   }
 
-  /** The schedules of directories and volumes; none below feature level 4. */
+  /** The schedules of directories and volumes. */
   public List<TreeReply.Schedule> schedules() throws AshlarException {
     return listSchedules().schedules();
   }
@@ -415,7 +415,7 @@ public final class Snapshots {
     return services.masters().query(new TreeRequest.ListSchedules(), TreeReply.Schedules.class);
   }
 
-  /** The quotas and schedules in a tree of a snapshot; none below feature level 5. */
+  /** The quotas and schedules in a tree of a snapshot. */
   public List<TreeReply.FrozenSettings> settings(long frozen) throws AshlarException {
     List<TreeReply.FrozenSettings> all = new ArrayList<>();
     long next = 0;

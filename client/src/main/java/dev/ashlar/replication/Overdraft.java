@@ -13,7 +13,7 @@ import java.util.Set;
 
 /**
  * Lets a receive or restore exceed its tree's quotas temporarily, because it adds some objects
- * before it removes or shrinks others. Only the result must fit; below feature level 5, each step.
+ * before it removes or shrinks others. Only the result must fit.
  */
 final class Overdraft implements AutoCloseable {
   /**

@@ -293,7 +293,7 @@ public final class TreeReceiver implements Replica.Receiver {
             .anyMatch(each ->
                 each.id() > left.id()
                     && SnapshotNames.isTimed(Restorer.SAFETY_PREFIX, each.name()));
-    // Below feature level 7, others may have written to the directory meanwhile.
+    // Unless the masters have fenced the directory, others may have written to it meanwhile.
     if (!wasUndoing
         && left.guid() == header.transfer()
         && SideRoles.of(fs, directory).isReceiving()) {

@@ -172,7 +172,11 @@ final class DefaultPolicyFollower implements Job {
         var change =
             new ExtentCommand.SetFilePolicy(file.inode(), outgrown.target(), file.policy());
         String policy =
-            fs.commandChannel().submit(change, MasterReply.AttrReply.class).attr().policy();
+            fs.internal()
+                .commandChannel()
+                .submit(change, MasterReply.AttrReply.class)
+                .attr()
+                .policy();
         if (policy.equals(outgrown.target())) {
           filesDone.incrementAndGet();
           batch.add(file.inode());

@@ -55,9 +55,7 @@ final class CopyLocks {
     }
     if (!from.managesBuckets() || !to.managesBuckets()) {
       return new Result(
-          List.of(
-              "the object locks, which need feature level 6 and credentials without limits on both sides"),
-          true);
+          List.of("the object locks, which need credentials without limits on both sides"), true);
     }
     if (from.versions().lockBuckets(from.top()).isEmpty()) {
       return new Result(

@@ -19,8 +19,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Reads and changes the role that the masters record for a directory or a volume. Below feature
- * level 7 it has none.
+ * Reads and changes the role that the masters record for a directory or a volume.
  *
  * @param volume empty for the directory itself, or the name of a volume in it
  */
@@ -107,6 +106,6 @@ public record SideRoles(AshlarFileSystem fs, long directory, String volume) {
   }
 
   private void submit(TreeCommand command) throws AshlarException {
-    var _ = fs.commandChannel().submit(command, MasterReply.Done.class);
+    var _ = fs.internal().commandChannel().submit(command, MasterReply.Done.class);
   }
 }

@@ -1,7 +1,5 @@
 package dev.ashlar.csi;
 
-import io.grpc.Status;
-import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -75,12 +73,6 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
       String operand = row.operand(row.equals(rows.getLast()));
       try {
         var _ = mounter.ashlar("volume", "unmap", operand, "--unmount=" + staging);
-      } catch (StatusRuntimeException e) {
-        if (e.getStatus().getCode() != Status.Code.INVALID_ARGUMENT) {
-          throw e;
-        }
-        Targets.unmount(staging); // the mounter is of release 0.4.0
-        var _ = mounter.ashlar("volume", "unmap", operand);
       } catch (IOException e) {
         if (of(id).stream()
             .anyMatch(now -> now.device.equals(row.device) && now.readOnly == row.readOnly)) {

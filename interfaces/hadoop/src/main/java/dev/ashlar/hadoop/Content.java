@@ -130,14 +130,13 @@ final class Content implements Closeable {
         .call(() -> fs.open(inode, OpenMode.WRITE));
   }
 
-  @SuppressWarnings("deprecation")
   void recoverLease(Path path) throws IOException {
     long inode = names.changeableFile(path).inode();
     ClusterOutputStream own = streams.get(inode);
     if (own != null) {
       own.abort();
     }
-    fs.breakLease(inode);
+    fs.internal().breakLease(inode);
   }
 
   void truncate(Path path, long size) throws IOException {

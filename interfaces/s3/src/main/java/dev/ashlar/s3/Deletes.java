@@ -68,7 +68,7 @@ record Deletes(Storage storage) {
     try {
       ObjectReply.Deleted deleted =
           storage.versions(call).delete(bucket, key, version, object, Locks.bypasses(call));
-      // At feature level 5, the leader may have deleted the version under another of its names.
+      // A version that an earlier release has stored may have several names.
       return version.isEmpty() ? deleted : new ObjectReply.Deleted(version, deleted.deleteMarker());
     } catch (AshlarException e) {
       Locks.explainIgnoredBypass(call, e);

@@ -37,7 +37,7 @@ record Downloads(Storage storage, Expirations expirations, KnownLosses losses) {
             request.query().containsKey("partNumber")
                 ? StoredObject.WITH_PARTS
                 : StoredObject.WITHOUT_PARTS);
-    xattrs.addAll(Expirations.XATTRS); // last, because older masters return only eight
+    xattrs.addAll(Expirations.XATTRS);
     String version = Versioning.id(request);
     try (ObjectStore.Opened opened =
         request.method().equals("HEAD")

@@ -70,7 +70,6 @@ public final class S3Gateway implements AutoCloseable {
   /**
    * @param accessLog gets a line for each request, and must not block; null for none
    */
-  @SuppressWarnings("deprecation")
   public S3Gateway(
       AshlarFileSystem fs,
       Settings settings,
@@ -78,7 +77,7 @@ public final class S3Gateway implements AutoCloseable {
       OperationObserver observer,
       @Nullable Consumer<String> accessLog)
       throws IOException {
-    fs.limitOutageWait(MAX_OUTAGE_WAIT);
+    fs.internal().limitOutageWait(MAX_OUTAGE_WAIT);
     Storage storage = new Storage(fs, settings.root, clock, settings.allowPublic, settings.classes);
     Supplier<SslContext> tls = settings.tls;
     Authenticator authenticator =

@@ -149,14 +149,11 @@ record Attacher(
     return Optional.ofNullable(Calls.orNull(() -> leaseNew(name, inode), ErrorCode.LEASE_LOST));
   }
 
-  /** Returns false if the token has changed, or if the cluster is too old to break leases. */
-  @SuppressWarnings("deprecation")
+  /** Returns false if the token has changed. */
   private boolean tryBreak(long inode, WriterToken holder) throws AshlarException {
     byte[] token = holder.toString().getBytes(StandardCharsets.UTF_8);
     return Calls.attempt(
-        () -> catalog.fs.breakLease(inode, Catalog.WRITER, token),
-        ErrorCode.CONFLICT,
-        ErrorCode.UNSUPPORTED_VERSION);
+        () -> catalog.fs.internal().breakLease(inode, Catalog.WRITER, token), ErrorCode.CONFLICT);
   }
 
   /** Fences the writer of a volume, alive or not, and disconnects the clients that may write. */
@@ -165,10 +162,11 @@ record Attacher(
   }
 
   /** See {@link Volumes#detachByForce(VolumeName, long, String, long)}. */
-  @SuppressWarnings("deprecation")
   void detachByForce(VolumeName name, Command.Unlink link, long linkInode) throws AshlarException {
     fence(
-        name, (log, xattrs) -> catalog.fs.detach(new Command.Detach(link, linkInode, log, xattrs)));
+        name,
+        (log, xattrs) ->
+            catalog.fs.internal().detach(new Command.Detach(link, linkInode, log, xattrs)));
   }
 
   @FunctionalInterface
@@ -209,10 +207,8 @@ record Attacher(
       }
       if (!deadline.pause()) {
         throw new AshlarException(
-            ErrorCode.UNSUPPORTED_VERSION,
-            "The writer of volume "
-                + name
-                + " keeps its lease, and breaking one needs feature level 4; stop that process, or run 'ashlar upgrade'");
+            ErrorCode.CONFLICT,
+            "The writer of volume " + name + " keeps its lease: stop that process, or try again");
       }
     }
   }

@@ -197,11 +197,10 @@ final class FollowingVolume {
     }
   }
 
-  @SuppressWarnings("deprecation")
   private boolean isLatest(long version) throws AshlarException {
     long askedNs = world.nanoTime();
     if (askedNs - nextLeaseNs >= 0) {
-      OptionalLong leased = fs.leaseVersion(inode);
+      OptionalLong leased = fs.internal().leaseVersion(inode);
       if (leased.isEmpty()) {
         nextLeaseNs = askedNs + LEASE_RETRY_NS;
       } else if (leased.getAsLong() == version) {

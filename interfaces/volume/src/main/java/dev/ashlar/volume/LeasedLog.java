@@ -93,7 +93,6 @@ final class LeasedLog implements PipelinedLogFile, BaseSource, AutoCloseable {
   }
 
   /** Takes the lease of a log. Fails with LEASE_LOST if another client holds it. */
-  @SuppressWarnings("deprecation")
   static LeasedLog acquire(
       Catalog catalog,
       VolumeName name,
@@ -112,7 +111,7 @@ final class LeasedLog implements PipelinedLogFile, BaseSource, AutoCloseable {
       LeasedLog log =
           new LeasedLog(catalog, name, handle, new WriterToken(id, detail, writer), claim);
       catalog.setAttribute(inode, Catalog.WRITER, log.token.toString());
-      catalog.fs.checkLease(handle);
+      catalog.fs.internal().checkLease(handle);
       return log;
     } catch (AshlarException | RuntimeException e) {
       catalog.fs.abort(handle);
@@ -171,9 +170,8 @@ final class LeasedLog implements PipelinedLogFile, BaseSource, AutoCloseable {
   }
 
   /** Takes an expired lease again. Free while the client's renewals succeed; trusts no token. */
-  @SuppressWarnings("deprecation")
   void keepLease() throws AshlarException {
-    call(handle, fs::checkLease);
+    call(handle, fs.internal()::checkLease);
   }
 
   @Override
@@ -286,14 +284,13 @@ final class LeasedLog implements PipelinedLogFile, BaseSource, AutoCloseable {
     reserveAllowed = allowed;
   }
 
-  @SuppressWarnings("deprecation")
   private void change(Call action) throws AshlarException {
     FileHandle target = changed != null ? changed : handle;
     changed = null; // after a failure the caller starts over
     call(
         target,
         current -> {
-          fs.useReserve(current, reserveAllowed);
+          fs.internal().useReserve(current, reserveAllowed);
           action.run(current);
         });
     changed = target;

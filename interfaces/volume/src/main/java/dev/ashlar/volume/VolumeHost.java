@@ -211,12 +211,4 @@ public final class VolumeHost {
   public boolean takeFlushFailure() {
     return flushFailed.getAndSet(false);
   }
-
-  /**
-   * Does nothing.
-   *
-   * @deprecated a gateway no longer works on volumes without clients
-   */
-  @Deprecated
-  public void stopBackgroundWork() {}
 }

@@ -205,8 +205,8 @@ public final class Volumes {
 
   /**
    * Like {@link #detachByForce(VolumeName)}, and removes a symbolic link that stands for the
-   * writer's right to the volume. From feature level 5 on, that is one change, which fails with
-   * CONFLICT unless the link still has this inode.
+   * writer's right to the volume. That is one change, which fails with CONFLICT unless the link
+   * still has this inode.
    */
   public void detachByForce(VolumeName name, long directory, String link, long linkInode)
       throws AshlarException {
@@ -392,7 +392,7 @@ public final class Volumes {
 
   /**
    * Takes snapshots of up to 64 volumes at one moment, as a power cut would leave them, and then
-   * locks them. More than one needs feature level 7.
+   * locks them.
    *
    * @param lock zero for none
    */
@@ -438,7 +438,7 @@ public final class Volumes {
   }
 
   /**
-   * Lets the cluster take and remove snapshots of a volume. Needs feature level 4.
+   * Lets the cluster take and remove snapshots of a volume.
    *
    * @param every zero ends the schedule
    */

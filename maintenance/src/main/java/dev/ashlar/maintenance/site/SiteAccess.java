@@ -108,7 +108,7 @@ public final class SiteAccess {
   }
 
   CommandChannel channel() throws AshlarException {
-    return fs.commandChannel();
+    return fs.internal().commandChannel();
   }
 
   /** The role of each directory and volume that is no ordinary source, by its name. */

@@ -168,7 +168,6 @@ class BackupAccessTest {
   }
 
   @Test
-  @SuppressWarnings("deprecation")
   void backupCannotBeReadOrDisturbedWhileItIsUploaded() throws Exception {
     try (InterceptedClient uploader =
         new InterceptedClient(ClientConfig.of(cluster.address()), admin.credentials())) {
@@ -187,7 +186,7 @@ class BackupAccessTest {
       long inode = uploaded.get(LIMIT.toSeconds(), TimeUnit.SECONDS);
       try {
         assertHidden(inode, admin.getattr(inode).version());
-        fails(ErrorCode.NOT_FOUND, () -> client.breakLease(inode));
+        fails(ErrorCode.NOT_FOUND, () -> client.internal().breakLease(inode));
         fails(ErrorCode.NOT_FOUND, () -> client.setPolicy(inode, "mirror-1"));
         try (RpcClient rpc = new RpcClient("test", Role.MASTER, client.credentials())) {
           Command hold =

@@ -18,7 +18,6 @@ import org.junit.jupiter.api.Test;
 @Tag("slow")
 class BusyClusterTest {
   @Test
-  @SuppressWarnings("deprecation")
   void busyFlagIsIdempotentAndPersistsAcrossRestarts() throws IOException {
     try (LocalCluster cluster = LocalCluster.startEmpty(1, 2, "mirror-2");
         AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
@@ -34,7 +33,7 @@ class BusyClusterTest {
 
       cluster.down();
       cluster.up();
-      fs.breakLease(volume);
+      fs.internal().breakLease(volume);
       InProcessCluster.await("the volume's writer", () -> fs.leaseHolder(volume).isPresent());
     }
   }

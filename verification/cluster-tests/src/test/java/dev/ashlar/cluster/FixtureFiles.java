@@ -25,7 +25,6 @@ import java.util.stream.IntStream;
  * Writes and verifies one file of every kind. The committed fixtures hold these files, so their
  * content must never change. The part for level 1 also runs on the jars of release 0.1.0.
  */
-@SuppressWarnings("deprecation") // also runs with the libraries of earlier releases
 final class FixtureFiles {
   private static final String SMALL_CHUNKS = "rs-2-1-32k-1024k";
   private static final int LARGE = 4_300_003;

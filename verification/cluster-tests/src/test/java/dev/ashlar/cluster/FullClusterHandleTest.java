@@ -31,7 +31,6 @@ class FullClusterHandleTest {
 
   @Test
   @Tag("slow")
-  @SuppressWarnings("deprecation")
   void punchingLetsAFailedFsyncSucceed() throws IOException {
     byte[] record = new byte[RECORD_BYTES];
     Seed.random().nextBytes(record);
@@ -45,7 +44,7 @@ class FullClusterHandleTest {
       long synced = log.size() - RECORD_BYTES;
       assertArrayEquals(record, read(fs, log, synced));
 
-      fs.punchHoleNow(log, 0, synced);
+      fs.internal().punchHoleNow(log, 0, synced);
       assertEquals(synced, fs.getattr(log.inode()).size());
       assertEquals(0, fs.allocatedBytes(log.inode()));
       Await.until("the punched space is free", Duration.ofMinutes(2), () -> trySync(fs, log));

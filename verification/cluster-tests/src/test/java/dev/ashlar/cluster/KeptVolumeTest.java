@@ -254,10 +254,9 @@ class KeptVolumeTest extends StoreFixture {
   }
 
   /** Gives a name to a new volume with a snapshot, and returns its content. */
-  @SuppressWarnings("deprecation")
   private int[] replace(String volume) throws IOException {
     if (volumes.names(volume).contains(name(volume))) {
-      fs.breakLease(volumes.identity(name(volume)));
+      fs.internal().breakLease(volumes.identity(name(volume)));
       volumes.removeWithSnapshots(name(volume));
     } else if (volume.startsWith("rename")) {
       Calls.attempt(

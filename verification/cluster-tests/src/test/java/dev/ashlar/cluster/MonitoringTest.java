@@ -397,7 +397,7 @@ class MonitoringTest {
       putObject();
       List<String> samples;
       try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
-        CommandChannel channel = fs.commandChannel();
+        CommandChannel channel = fs.internal().commandChannel();
         SiteJob.Scope scope = new SiteJob.Scope(List.of(), true, "none", false);
         SiteJob job =
             new SiteJob(

@@ -364,7 +364,6 @@ class MutableFilesTest {
   }
 
   @Test
-  @SuppressWarnings("deprecation")
   void invalidRangesLeaveTheHandleUsable() throws IOException {
     FileHandle handle = create("f", "", bytes(10));
     fails(ErrorCode.INVALID, () -> fs.write(handle, -1, ByteBuffer.allocate(1)));
@@ -374,7 +373,7 @@ class MutableFilesTest {
     fails(ErrorCode.TOO_LARGE, () -> fs.truncate(handle, Long.MAX_VALUE));
     fails(ErrorCode.IS_DIRECTORY, () -> fs.cloneRange(Attr.ROOT, 0, handle, 0, 1));
     fs.append(handle, ByteBuffer.allocate(1));
-    fs.checkLease(handle);
+    fs.internal().checkLease(handle);
     assertEquals(11, fs.fsync(handle).size());
   }
 

@@ -165,6 +165,7 @@ class SiteJobTest extends SiteJobs {
     var _ =
         second
             .fs
+            .internal()
             .commandChannel()
             .submit(
                 new TreeCommand.PutSiteJob(stored.withRound(stored.takenMs(), members)),

@@ -147,13 +147,12 @@ class VolumeHandoverTest {
   }
 
   @Test
-  @SuppressWarnings("deprecation")
   void onlyAFileWithoutAWriterHasAVersionLease() throws IOException {
     fs.release(fs.create(Attr.ROOT, "leased", 0644, true, ""));
     Attr file = fs.lookup(Attr.ROOT, "leased");
-    assertEquals(OptionalLong.of(file.version()), fs.leaseVersion(file.inode()));
+    assertEquals(OptionalLong.of(file.version()), fs.internal().leaseVersion(file.inode()));
     FileHandle writer = fs.open(file.inode(), OpenMode.WRITE);
-    assertEquals(OptionalLong.empty(), fs.leaseVersion(file.inode()));
+    assertEquals(OptionalLong.empty(), fs.internal().leaseVersion(file.inode()));
     fs.abort(writer);
   }
 

@@ -21,7 +21,7 @@ public final class LeasedLogs {
   @SuppressWarnings("deprecation")
   public static void expire(AshlarFileSystem admin, PipelinedLogFile log) throws AshlarException {
     long inode = ((LeasedLog) log).inode();
-    admin.breakLease(inode, Catalog.WRITER, admin.getxattr(inode, Catalog.WRITER));
+    admin.internal().breakLease(inode, Catalog.WRITER, admin.getxattr(inode, Catalog.WRITER));
   }
 
   /** Drops all uncommitted bytes, as a crash does. */

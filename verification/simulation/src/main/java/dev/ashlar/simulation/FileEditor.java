@@ -107,12 +107,11 @@ final class FileEditor {
     }
   }
 
-  @SuppressWarnings("deprecation")
   private void punchNow() throws AshlarException {
     int from = random.nextInt(expected.length);
     int to = Math.min(expected.length, from + 500);
     Arrays.fill(expected, from, to, (byte) 0);
-    publish(() -> fs.punchHoleNow(handle, from, to - from));
+    publish(() -> fs.internal().punchHoleNow(handle, from, to - from));
   }
 
   private void readAsAnotherClient() {

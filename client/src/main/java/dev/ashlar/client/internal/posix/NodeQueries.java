@@ -18,8 +18,8 @@ import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends name and attribute queries. From feature level 4, it caches the extra details in replies
- * (allocated bytes, absence of extended attributes) to save later requests. Thread-safe.
+ * Sends name and attribute queries. It caches the extra details in replies (allocated bytes,
+ * absence of extended attributes) to save later requests. Thread-safe.
  */
 public final class NodeQueries {
   private static final int MAX_DETAILS = 65_536;

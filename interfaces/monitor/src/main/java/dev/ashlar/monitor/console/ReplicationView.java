@@ -22,7 +22,7 @@ import java.util.Optional;
  * @param volume empty for a directory
  * @param incoming whether this cluster has the copy
  * @param ageMs that of the newest snapshot which the copy has
- * @param role of this side; empty below feature level 7
+ * @param role of this side; empty if it has none
  * @param job the name of the job for a site that it belongs to, or empty
  */
 record ReplicationView(
@@ -81,7 +81,7 @@ record ReplicationView(
         false);
   }
 
-  /** Adds what the masters record from feature level 7 on. */
+  /** Adds what the masters record. */
   private ReplicationView with(List<ReplicaState> sides, List<SiteJob> sites, long nowMs) {
     ReplicaState side =
         sides.stream()

@@ -222,14 +222,6 @@ public final class Volume implements BlockDevice {
   }
 
   /**
-   * Does nothing.
-   *
-   * @deprecated reads no longer decide what is defragmented
-   */
-  @Deprecated
-  public void track(FragmentedRanges ranges) {}
-
-  /**
    * Declares that the log stays shared up to a byte offset, as with clones, so that nothing is
    * copied from that part. Also works on a read-only volume.
    */
@@ -534,17 +526,6 @@ public final class Volume implements BlockDevice {
   public long cleanOneSegment() throws AshlarException {
     writable().cleaner.startEmptiest();
     return (long) state.segments.segmentBlocks() * BLOCK_BYTES;
-  }
-
-  /**
-   * Returns false.
-   *
-   * @deprecated use {@link #defragment(long, long, long, ByteBuffer, Calls.Call)}
-   */
-  @Deprecated
-  @SuppressWarnings("InlineMeSuggester")
-  public boolean defragment() throws AshlarException {
-    return false;
   }
 
   /**

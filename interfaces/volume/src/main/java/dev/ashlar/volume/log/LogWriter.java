@@ -220,19 +220,6 @@ public final class LogWriter {
     return full;
   }
 
-  /**
-   * Fails with NO_SPACE while the cluster is full.
-   *
-   * @deprecated a full cluster still admits overwrites; use {@link #checkFull}
-   */
-  @Deprecated
-  public void requireSpace() throws AshlarException {
-    if (checkFull()) {
-      throw new AshlarException(
-          ErrorCode.NO_SPACE, "The cluster is full: delete data or add disks");
-    }
-  }
-
   private boolean needsProbe() {
     return full ? clock.getAsLong() - lastRefusalNs >= SPACE_PROBE_INTERVAL_NS : !hasCommitted;
   }

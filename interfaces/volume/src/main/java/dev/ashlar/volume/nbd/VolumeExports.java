@@ -80,12 +80,6 @@ public final class VolumeExports implements Exports {
     return memoryBytes;
   }
 
-  /**
-   * @deprecated see {@link VolumeHost#stopBackgroundWork}
-   */
-  @Deprecated
-  public void stopBackgroundWork() {}
-
   /** Whether a volume has been detached without its final flush since the last call. */
   public boolean takeFlushFailure() {
     return host.takeFlushFailure();

@@ -142,7 +142,6 @@ public record Attachments(AshlarFileSystem fs, Volumes volumes, VolumeName volum
   }
 
   /** Fails with NOT_FOUND if the link is removed or the volume's log is replaced meanwhile. */
-  @SuppressWarnings("deprecation")
   private void tryDetach(Attachment attachment) throws AshlarException {
     if (!of(attachment.node).equals(Optional.of(attachment))) {
       return;
@@ -152,7 +151,7 @@ public record Attachments(AshlarFileSystem fs, Volumes volumes, VolumeName volum
     if (log != null && attachment.access == Access.EXCLUSIVE) {
       volumes.detachByForce(volume, link.parent(), link.name(), attachment.inode);
     } else if (log != null) {
-      fs.detach(new Command.Detach(link, attachment.inode, log, List.of()));
+      fs.internal().detach(new Command.Detach(link, attachment.inode, log, List.of()));
     } else {
       fs.guard()
           .named(link.parent(), link.name(), attachment.inode)

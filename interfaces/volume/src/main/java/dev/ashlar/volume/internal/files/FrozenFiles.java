@@ -9,7 +9,7 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.List;
 
-/** Creates and replaces the snapshot files of volumes. Needs feature level 7. Thread-safe. */
+/** Creates and replaces the snapshot files of volumes. Thread-safe. */
 public record FrozenFiles(AshlarFileSystem fs) {
   /** A file, and the name of its frozen copy. */
   public record Source(long inode, String name) {}
@@ -20,7 +20,7 @@ public record FrozenFiles(AshlarFileSystem fs) {
    * @return the new files, in the order of their sources
    */
   public List<Attr> freeze(long directory, List<Source> sources) throws AshlarException {
-    CommandChannel channel = fs.commandChannel();
+    CommandChannel channel = fs.internal().commandChannel();
     ExtentCommand.Freeze command =
         new ExtentCommand.Freeze(
             directory,
@@ -40,7 +40,8 @@ public record FrozenFiles(AshlarFileSystem fs) {
       long inode, long expectedVersion, long sourceInode, String xattr, byte[] value)
       throws AshlarException {
     var _ =
-        fs.commandChannel()
+        fs.internal()
+            .commandChannel()
             .submit(
                 new ExtentCommand.ReplaceSnapshot(
                     inode, expectedVersion, sourceInode, new CommitFiles.Xattr(xattr, value)),

@@ -72,16 +72,14 @@ public final class OpenFile implements LogFile, BaseSource, AutoCloseable {
     var _ = fs.cloneRange(source, sourceOffset, changing(), offset, length);
   }
 
-  @SuppressWarnings("deprecation")
   private FileHandle changing() throws AshlarException {
-    fs.useReserve(handle, true);
+    fs.internal().useReserve(handle, true);
     changed = true;
     return handle;
   }
 
-  @SuppressWarnings("deprecation")
   void checkLease() throws AshlarException {
-    fs.checkLease(handle);
+    fs.internal().checkLease(handle);
   }
 
   @Override

@@ -100,7 +100,8 @@ public record VolumeDirectory(AshlarFileSystem fs, World world, long inode) {
               .toList();
       try {
         expected =
-            fs.commandChannel()
+            fs.internal()
+                .commandChannel()
                 .submit(new UnlinkStoreFiles(inode, expected, next), MasterReply.AttrReply.class)
                 .attr()
                 .version();

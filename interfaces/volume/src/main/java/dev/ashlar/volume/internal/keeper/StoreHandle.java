@@ -147,14 +147,13 @@ final class StoreHandle {
   }
 
   /** A process that no longer runs this job keeps the leases of the sweeps that it had begun. */
-  @SuppressWarnings("deprecation")
   private void breakStaleLeases() throws AshlarException {
     long now = inventory.directory().world().nanoTime();
     refusedSinceNs = refusedSinceNs == null ? now : refusedSinceNs;
     if (now - refusedSinceNs >= STALE_LEASE_NS) {
       for (VolumeDirectory.Link link : distinct(inventory.links(id)).reversed()) {
         if (link.name().isLinked()) {
-          inventory.directory().fs().breakLease(link.file().inode());
+          inventory.directory().fs().internal().breakLease(link.file().inode());
         }
       }
     }

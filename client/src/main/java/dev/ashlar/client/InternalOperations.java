@@ -1,0 +1,87 @@
+package dev.ashlar.client;
+
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.SessionChannel;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.CommandChannel;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
+import java.time.Duration;
+import java.util.OptionalLong;
+
+/**
+ * The operations that only Ashlar's own gateways and jobs need. They are no part of the API, and
+ * may change in any release. Thread-safe.
+ */
+public final class InternalOperations {
+  private final ClientServices services;
+
+  InternalOperations(ClientServices services) {
+    this.services = services;
+  }
+
+  /** Punches a hole and publishes only that, which works when a full cluster fails every fsync. */
+  public void punchHoleNow(FileHandle handle, long offset, long length) throws AshlarException {
+    handle.writable().punchHoleNow(offset, length);
+  }
+
+  /** Lets the handle use the capacity reserved for compaction: only for writes that free space. */
+  public void useReserve(FileHandle handle, boolean allowed) throws AshlarException {
+    handle.writable().useReserve(allowed);
+  }
+
+  /**
+   * Fails with LEASE_LOST if the handle is fenced. Sends nothing while renewals are on schedule.
+   */
+  public void checkLease(FileHandle handle) throws AshlarException {
+    handle.writable().checkLease();
+  }
+
+  /**
+   * The version of a file that has no writer. No writer can open the file until {@link
+   * ExtentRequest.LeaseVersion#TERM} after the start of this call. Empty if the file has a writer,
+   * or the cluster cannot promise that. Changes that need no open file, such as a removal, do not
+   * wait.
+   */
+  public OptionalLong leaseVersion(long inode) throws AshlarException {
+    long version =
+        services
+            .masters()
+            .query(new ExtentRequest.LeaseVersion(inode), ExtentReply.VersionLeased.class)
+            .version();
+    return version < 0 ? OptionalLong.empty() : OptionalLong.of(version);
+  }
+
+  /**
+   * Ends the write lease of a file, if there is one, as if it had expired. Its holder loses the
+   * changes since its last fsync.
+   */
+  public void breakLease(long inode) throws AshlarException {
+    breakLease(inode, "", new byte[0]);
+  }
+
+  /** Like {@link #breakLease(long)}, but fails with CONFLICT unless an xattr has this value. */
+  public void breakLease(long inode, String xattr, byte[] expected) throws AshlarException {
+    services.masters().run(new Command.BreakLease(inode, xattr, expected));
+  }
+
+  /** Sends the command with which the CSI driver detaches a volume. */
+  public void detach(Command.Detach command) throws AshlarException {
+    services.masters().run(command);
+  }
+
+  /** Submits any command in the session of this client. */
+  public CommandChannel commandChannel() {
+    return new SessionChannel(services.masters(), services.config().uid(), services.config().gid());
+  }
+
+  /**
+   * Makes a call fail once no leader has answered it for this long, instead of at the master
+   * deadline. That deadline still bounds other waits, such as those for a lease or for chunk
+   * servers.
+   */
+  public void limitOutageWait(Duration limit) {
+    services.masters().limitOutageWait(limit);
+  }
+}
