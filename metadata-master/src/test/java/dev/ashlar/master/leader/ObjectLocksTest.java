@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** When the locks of objects end, in steps of an hour. */
 @ParameterizedClass
-@ValueSource(ints = {FeatureLevel.OBJECT_VERSIONS, FeatureLevel.LATEST})
+@ValueSource(ints = {FeatureLevel.PREVIOUS, FeatureLevel.LATEST})
 class ObjectLocksTest {
   private static final long YEAR = 365 * DAY;
 
@@ -93,7 +93,7 @@ class ObjectLocksTest {
 
   @Test
   void loweredLimitedMaximumBindsOnlyTheDefaultRetentionOfALimitedKey() throws AshlarException {
-    startAt(FeatureLevel.TENANT_GUARDS);
+    startAt(FeatureLevel.PREVIOUS);
     var lock =
         new ObjectCommand.SetBucketLock(b.bucket, new DefaultRetention(Mode.COMPLIANCE, 4, 0));
     b.submit(new ObjectCommand.SetLimitedBucketLock(lock));
@@ -108,7 +108,7 @@ class ObjectLocksTest {
 
   @Test
   void loweredMaximumBindsAFolderWhichThenExpiresAsAnOldVersion() throws AshlarException {
-    startAt(FeatureLevel.TENANT_GUARDS);
+    startAt(FeatureLevel.PREVIOUS);
     defaultRetention(Mode.COMPLIANCE, 10);
     restartWith(2, 31);
     var digest = new CommitFiles.Xattr(ObjectCommand.DIGEST, new byte[1]);
@@ -127,7 +127,7 @@ class ObjectLocksTest {
   }
 
   @Test
-  void loweredMaximumBindsTheDefaultRetentionFromLevel6() throws AshlarException {
+  void loweredMaximumBindsTheDefaultRetention() throws AshlarException {
     defaultRetention(Mode.COMPLIANCE, 10);
     b.put();
     restartWith(2, 31);
@@ -137,11 +137,7 @@ class ObjectLocksTest {
     assertLocked(() -> b.delete(id));
     b.pass(2 * HOUR);
     assertLocked(() -> b.delete(b.list().getLast().id()));
-    if (b.level() < FeatureLevel.TENANT_GUARDS) {
-      assertLocked(() -> b.delete(id));
-    } else {
-      b.delete(id);
-    }
+    b.delete(id);
   }
 
   /** Starts the lock clock, and then leaves it without a reason to run. */
