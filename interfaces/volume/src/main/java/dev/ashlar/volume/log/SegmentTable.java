@@ -2,6 +2,7 @@ package dev.ashlar.volume.log;
 
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
+import dev.ashlar.protocol.internal.Invariant;
 import dev.ashlar.volume.internal.memory.SegmentRows;
 import java.util.ArrayList;
 import java.util.List;
@@ -133,6 +134,15 @@ public final class SegmentTable {
 
   /** Removes and returns the segments without live blocks, except the last one. */
   public List<Long> removeDead() {
+    // A count that went astray would make a used segment look dead.
+    for (int i = 0; i < rows.size(); i++) {
+      int row = i;
+      Invariant.check(
+          0 <= rows.live(row) && rows.live(row) <= rows.written(row),
+          () ->
+              "The segment at %d of a volume's log counts %d live blocks of %d"
+                  .formatted(rows.start(row), rows.live(row), rows.written(row)));
+    }
     List<Long> removed = new ArrayList<>();
     int kept = 0;
     for (int i = 0; i < rows.size(); i++) {

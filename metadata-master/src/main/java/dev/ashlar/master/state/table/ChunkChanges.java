@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Invariant;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -121,6 +122,11 @@ public final class ChunkChanges {
   private void flushChunk(ChunkEntry entry) {
     ChunkRow row = Objects.requireNonNull(entry.row());
     boolean referenced = entry.references() > 0;
+    Invariant.check(
+        referenced || (entry.references() == 0 && entry.referencedBytes() == 0),
+        () ->
+            "Chunk %x counts %d references to %d bytes"
+                .formatted(row.chunk(), entry.references(), entry.referencedBytes()));
     if (referenced || keepForBackup(row)) {
       txn.put(Table.CHUNK_INDEX.key(row.group(), row.chunk()), Encoding.encode(entry));
     } else {

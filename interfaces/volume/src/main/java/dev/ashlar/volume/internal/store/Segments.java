@@ -2,9 +2,11 @@ package dev.ashlar.volume.internal.store;
 
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
+import dev.ashlar.protocol.internal.Invariant;
 import dev.ashlar.volume.log.NumberList;
 import java.nio.ByteBuffer;
 import java.util.Collection;
+import java.util.List;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
@@ -100,6 +102,26 @@ final class Segments {
       at(version.position()).live += sign * version.count();
       liveBlocks += (long) sign * version.count();
     }
+  }
+
+  /** The segments that can be freed. A count that went astray would make a used one look dead. */
+  List<Segment> dead() {
+    long sum = 0;
+    for (Segment segment : segments.values()) {
+      Invariant.check(
+          0 <= segment.live && segment.live <= segment.written && segment.written <= BLOCKS,
+          () ->
+              "The segment at %d of a volume's store counts %d live blocks of %d"
+                  .formatted(segment.start, segment.live, segment.written));
+      sum += segment.live;
+    }
+    long counted = sum;
+    Invariant.check(
+        counted == liveBlocks,
+        () ->
+            "The segments of a volume's store count %d live blocks, but their total is %d"
+                .formatted(counted, liveBlocks));
+    return segments.values().stream().filter(segment -> segment.live == 0).toList();
   }
 
   void remove(Segment dead) {

@@ -62,7 +62,7 @@ public final class Store {
       }
       segments.skipTo(lane, size);
     }
-    punch(deadSegments()); // the last commit lists those that it was about to punch
+    punch(segments.dead()); // the last commit lists those that it was about to punch
   }
 
   public StoreRoot root() {
@@ -170,7 +170,7 @@ public final class Store {
 
   public void commit() throws AshlarException {
     files.syncLanes();
-    List<Segments.Segment> dead = deadSegments();
+    List<Segments.Segment> dead = segments.dead();
     root.storedBlocks =
         segments.writtenBlocks() - dead.stream().mapToLong(each -> each.written).sum();
     root.lanes.clear();
@@ -183,10 +183,6 @@ public final class Store {
     files.syncIndex();
     punch(dead);
     freedBlocks += dead.stream().mapToLong(each -> each.written).sum();
-  }
-
-  private List<Segments.Segment> deadSegments() {
-    return segments.all().stream().filter(each -> each.live == 0).toList();
   }
 
   private void punch(List<Segments.Segment> dead) throws AshlarException {

@@ -1,0 +1,49 @@
+package dev.ashlar.volume.internal.store;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.protocol.internal.Invariant;
+import dev.ashlar.volume.log.SegmentTable;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A count that went to the wrong segment must not let the right one be freed. */
+final class SegmentInvariantsTest {
+  @ParameterizedTest
+  @ValueSource(ints = {-1, 9})
+  void storeFreesNothingWhileACountIsImpossible(int live) {
+    Segments segments = new Segments();
+    Segments.Segment seeminglyDead = segments.add(1);
+    Segments.Segment wrong = segments.add(1);
+    segments.addWritten(seeminglyDead, 8);
+    segments.addWritten(wrong, 8);
+    assertEquals(List.of(seeminglyDead, wrong), segments.dead());
+    wrong.live = live;
+    assertThrows(Invariant.Violation.class, segments::dead);
+  }
+
+  @Test
+  void storeFreesNothingWhileItsTotalDisagrees() {
+    Segments segments = new Segments();
+    Segments.Segment segment = segments.add(1);
+    segments.addWritten(segment, 8);
+    segment.live = 1;
+    assertThrows(Invariant.Violation.class, segments::dead);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {-1, 9})
+  void logFreesNothingWhileACountIsImpossible(int live) {
+    SegmentTable table = new SegmentTable(8);
+    for (long position = 0; position < 24; position++) {
+      table.extendThrough(position);
+    }
+    table.adjustLive(8, live);
+    assertThrows(Invariant.Violation.class, table::removeDead);
+    assertTrue(table.contains(0));
+  }
+}
