@@ -483,7 +483,7 @@ public final class ChunkServer implements AutoCloseable {
     rebuilding = orders.rebuilding();
     boolean formatted = disks.format(reportedBlank, orders.held());
     for (ServedDisk d : disks.all()) {
-      d.scrub().request(orders.scrubRequest());
+      d.scrub().noteRequest(orders.scrubRequest());
       d.hang().judged(Arrays.stream(orders.hung()).anyMatch(id -> id == d.id()));
       if (d.isUnbound()) {
         submitOnce(adoptingDisks, d.id(), d.id(), d::adopt);

@@ -154,9 +154,9 @@ final class DiskMonitor {
     disk.takeDamage().forEach(scrub::damaged);
     DiskState state = disk.store().report().state();
     if (state != DiskState.FAILED && !disk.isForeign()) {
-      scrub.request(disk.scrub().request());
+      scrub.request(disk.scrub().latestRequest());
     }
-    disk.scrub().checksums(scrub.progress(), scrub.damagedBlocks());
+    disk.scrub().recordChecksumProgress(scrub.progress(), scrub.damagedBlocks());
     if (state != reportedState) {
       if (state == DiskState.FAILED) {
         LOG.error(

@@ -41,7 +41,7 @@ final class ParityWorker {
     while (worker.pause(TimeUnit.MILLISECONDS.toNanos(waitMs))) {
       // A foreign disk belongs to another cluster, so it is neither scrubbed nor written to.
       waitMs = disk.isForeign() ? POLL_MS : runOnce(scrub);
-      disk.scrub().parity(scrub.report());
+      disk.scrub().recordParityProgress(scrub.report());
     }
     if (!disk.isForeign()) {
       scrub.save();
@@ -51,7 +51,7 @@ final class ParityWorker {
   /** Returns how long to wait before the next turn, in ms. */
   private long runOnce(ParityScrub scrub) {
     try {
-      scrub.request(disk.scrub().request());
+      scrub.request(disk.scrub().latestRequest());
       scrub.forgetDeleted();
       if (scrub.nextMs() <= clockMs.getAsLong()) {
         scrub.step();

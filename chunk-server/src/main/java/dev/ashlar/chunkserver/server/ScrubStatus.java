@@ -6,27 +6,33 @@ import dev.ashlar.protocol.message.ScrubReport;
  * Passes requests to one disk's two scrub threads, and their progress to heartbeats. Thread-safe.
  */
 final class ScrubStatus {
-  private long request;
+  /**
+   * Identifies the latest {@code ashlar scrub start}. The leader raises it for each, and a scrub
+   * begins a new pass when it is above the number of its last one.
+   */
+  private long latestRequest;
+
   private ScrubReport.Pass checksums = ScrubReport.Pass.UNKNOWN;
   private long damagedBlocks;
   private ScrubReport parity =
       new ScrubReport(ScrubReport.Pass.UNKNOWN, ScrubReport.Pass.UNKNOWN, 0, 0, new long[0]);
 
-  synchronized void request(long number) {
-    request = Math.max(request, number);
+  synchronized void noteRequest(long number) {
+    latestRequest = Math.max(latestRequest, number);
   }
 
-  synchronized long request() {
-    return request;
+  synchronized long latestRequest() {
+    return latestRequest;
   }
 
-  synchronized void checksums(ScrubReport.Pass pass, long damaged) {
+  synchronized void recordChecksumProgress(ScrubReport.Pass pass, long damaged) {
     checksums = pass;
     damagedBlocks = damaged;
   }
 
-  synchronized void parity(ScrubReport from) {
-    parity = from;
+  /** Only the parts of the report that concern the parity count. */
+  synchronized void recordParityProgress(ScrubReport report) {
+    parity = report;
   }
 
   synchronized ScrubReport report() {

@@ -8,15 +8,11 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.text.ShellWords;
-import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.internal.attachment.Claim;
 import dev.ashlar.volume.internal.attachment.Recall;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -54,12 +50,12 @@ record Attacher(
   }
 
   /** Breaks the lease of an earlier movable mapping, which must have had time to see the claim. */
-  void preempt(Claim published) throws AshlarException {
+  void breakEarlierMapping(Claim published) throws AshlarException {
     WriterToken holder = LeasedLog.storedToken(catalog, published.inode());
-    if (holder.id().endsWith(WriterToken.MOVABLE)
+    if (holder.isOfMovableMapping()
         && catalog.fs.leaseHolder(published.inode()).isPresent()
         && !published.isSuperseded()) {
-      var _ = tryBreak(published.inode(), holder);
+      var _ = holder.tryBreakLease(catalog, published.inode());
     }
   }
 
@@ -72,12 +68,12 @@ record Attacher(
    * that may write uses it even before its first write. Fails with LEASE_LOST and the user's name
    * after a wait.
    */
-  LeasedLog lease(VolumeName name, Duration wait) throws AshlarException {
-    return lease(name, catalog.get(name).inode(), wait);
+  LeasedLog leaseUnused(VolumeName name, Duration wait) throws AshlarException {
+    return leaseUnused(name, catalog.get(name).inode(), wait);
   }
 
   /** The same for the log that a command began with. Fails if its name now belongs to another. */
-  LeasedLog lease(VolumeName name, long inode, Duration wait) throws AshlarException {
+  LeasedLog leaseUnused(VolumeName name, long inode, Duration wait) throws AshlarException {
     Volumes.requireKind(name, false);
     ClientRegistry registry = new ClientRegistry(catalog);
     return await(
@@ -98,7 +94,7 @@ record Attacher(
   /**
    * Takes the lease of any log, regardless of readers. Waits for a dead writer's lease to expire.
    */
-  LeasedLog takeOver(VolumeName name) throws AshlarException {
+  LeasedLog leaseAfterWriter(VolumeName name) throws AshlarException {
     return await(name, TAKEOVER_WAIT, () -> tryLease(name));
   }
 
@@ -114,7 +110,7 @@ record Attacher(
       }
       recallWriters(recall, catalog.get(name).inode());
     } while (deadline.pause() || recall.pause());
-    throw attached(name);
+    throw inUseError(name);
   }
 
   /** Asks unused writable mappings to leave. Mappings settle the lease among themselves. */
@@ -141,90 +137,22 @@ record Attacher(
       boolean preemptible =
           endpoint.isDeadPredecessor(holder)
               || (holder.isCleaner() && !process.equals(WriterToken.CLEANER));
-      if (!preemptible || !tryBreak(inode, holder)) {
+      if (!preemptible || !holder.tryBreakLease(catalog, inode)) {
         return Optional.empty();
       }
     }
     // Another writer may take the lease first.
-    return Optional.ofNullable(Calls.orNull(() -> leaseNew(name, inode), ErrorCode.LEASE_LOST));
-  }
-
-  /** Returns false if the token has changed. */
-  private boolean tryBreak(long inode, WriterToken holder) throws AshlarException {
-    byte[] token = holder.toString().getBytes(StandardCharsets.UTF_8);
-    return Calls.attempt(
-        () -> catalog.fs.internal().breakLease(inode, Catalog.WRITER, token), ErrorCode.CONFLICT);
-  }
-
-  /** Fences the writer of a volume, alive or not, and disconnects the clients that may write. */
-  void detachByForce(VolumeName name) throws AshlarException {
-    fence(name, this::setAttributes);
-  }
-
-  /** See {@link Volumes#detachByForce(VolumeName, long, String, long)}. */
-  void detachByForce(VolumeName name, Command.Unlink link, long linkInode) throws AshlarException {
-    fence(
-        name,
-        (log, xattrs) ->
-            catalog.fs.internal().detach(new Command.Detach(link, linkInode, log, xattrs)));
-  }
-
-  @FunctionalInterface
-  private interface AttributeChange {
-    void apply(long inode, List<CommitFiles.Xattr> xattrs) throws AshlarException;
-  }
-
-  private void setAttributes(long inode, List<CommitFiles.Xattr> xattrs) throws AshlarException {
-    for (CommitFiles.Xattr xattr : xattrs) {
-      catalog.fs.setxattr(inode, xattr.name(), xattr.value(), false, false);
-    }
-  }
-
-  /** No step after {@code change} can affect a later writer, however long this process pauses. */
-  private void fence(VolumeName name, AttributeChange change) throws AshlarException {
-    Volumes.requireKind(name, false);
-    long inode = catalog.get(name).inode();
-    WriterToken marker = WriterToken.detached(catalog.newToken());
-    List<String> clientLists = new ClientRegistry(catalog).writableEntries(inode);
-    change.apply(
-        inode,
-        List.of(
-            new CommitFiles.Xattr(
-                Catalog.WRITER, marker.toString().getBytes(StandardCharsets.UTF_8)),
-            new CommitFiles.Xattr(
-                ClientRegistry.DETACHED, catalog.newToken().getBytes(StandardCharsets.UTF_8))));
-    for (String entry : clientLists) {
-      catalog.removeAttribute(inode, entry);
-    }
-
-    // Until then, the old writer may serve reads that a successor's writes would make stale.
-    Deadline trusted = new Deadline(catalog.world, LeasedLog.TOKEN_TRUST);
-    Deadline deadline = new Deadline(catalog.world, TAKEOVER_WAIT);
-    while (catalog.fs.leaseHolder(inode).isPresent()
-        && LeasedLog.storedToken(catalog, inode).equals(marker)) {
-      if (trusted.expired() && tryBreak(inode, marker)) {
-        return;
-      }
-      if (!deadline.pause()) {
-        throw new AshlarException(
-            ErrorCode.CONFLICT,
-            "The writer of volume " + name + " keeps its lease: stop that process, or try again");
-      }
-    }
-  }
-
-  /** Whether no process has written a log since it was detached by force. */
-  boolean isDetached(long inode) throws AshlarException {
-    return LeasedLog.storedToken(catalog, inode).isDetached();
+    return Optional.ofNullable(
+        Calls.orNull(() -> leaseUnpublished(name, inode), ErrorCode.LEASE_LOST));
   }
 
   /** Takes the lease of a log that has not been published under {@code name} yet. */
-  LeasedLog leaseNew(VolumeName name, long inode) throws AshlarException {
+  LeasedLog leaseUnpublished(VolumeName name, long inode) throws AshlarException {
     return LeasedLog.acquire(catalog, name, inode, process, endpoint, claim);
   }
 
   /** The error for a volume that another process uses. */
-  AshlarException attached(VolumeName name) throws AshlarException {
+  AshlarException inUseError(VolumeName name) throws AshlarException {
     long inode = catalog.get(name).inode();
     Optional<String> user = catalog.writer(inode);
     if (user.isEmpty()) {

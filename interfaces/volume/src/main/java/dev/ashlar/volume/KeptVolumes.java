@@ -63,7 +63,7 @@ public final class KeptVolumes {
       throws AshlarException {
     Credentials credentials = catalog.fs.credentials();
     PeerIdentity sender = credentials == null ? null : credentials.identity();
-    try (LeasedLog log = attacher.lease(name, inode, Attacher.DETACH_WAIT)) {
+    try (LeasedLog log = attacher.leaseUnused(name, inode, Attacher.DETACH_WAIT)) {
       if (sender != null
           && sender.volume() != null
           && catalog.fs.featureLevel() < FeatureLevel.KEPT_VOLUMES) {
@@ -123,7 +123,7 @@ public final class KeptVolumes {
     Volumes.requireKind(name, false);
     renamer.requireFree(name);
     try (LeasedLog log =
-        attacher.lease(volume.storedAs(), volume.inode(), Attacher.TAKEOVER_WAIT)) {
+        attacher.leaseUnused(volume.storedAs(), volume.inode(), Attacher.TAKEOVER_WAIT)) {
       dropPendingBase(log);
       renamer.move(log, volume.storedAs(), name);
       dropPendingBase(log); // the job may have worked from a listing that still had the volume

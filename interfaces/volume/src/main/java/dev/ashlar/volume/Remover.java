@@ -27,7 +27,7 @@ record Remover(Catalog catalog, Attacher attacher) {
 
   /** Removes a detached volume, or nothing if one of its snapshots is locked, held or in use. */
   void removeVolume(VolumeName name, long inode, boolean withSnapshots) throws AshlarException {
-    try (LeasedLog log = attacher.lease(name, inode, Attacher.DETACH_WAIT)) {
+    try (LeasedLog log = attacher.leaseUnused(name, inode, Attacher.DETACH_WAIT)) {
       new Renamer(catalog, attacher).finish(inode, name);
       List<MasterReply.Entry> snapshots = new ArrayList<>(prepare(log, name, withSnapshots));
       if (!snapshots.isEmpty()) {
@@ -95,7 +95,7 @@ record Remover(Catalog catalog, Attacher attacher) {
     if (file.isEmpty()) {
       return;
     }
-    try (LeasedLog log = attacher.lease(name, file.get().inode(), Attacher.DETACH_WAIT);
+    try (LeasedLog log = attacher.leaseUnused(name, file.get().inode(), Attacher.DETACH_WAIT);
         CopyMarker _ = new CopyMarker(catalog, name)) {
       Guard leased = log.guard(name);
       if (catalog.roles(name).states().stream()

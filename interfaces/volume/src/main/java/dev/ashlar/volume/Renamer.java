@@ -38,7 +38,7 @@ record Renamer(Catalog catalog, Attacher attacher) {
           ErrorCode.INVALID, from.title() + " already has that name; give a different new name");
     }
     requireFree(to);
-    try (LeasedLog log = attacher.lease(from, inode, Attacher.DETACH_WAIT)) {
+    try (LeasedLog log = attacher.leaseUnused(from, inode, Attacher.DETACH_WAIT)) {
       log.guard(from).run(new ReplicatedRounds(catalog, from)::prepareRename);
       move(log, from, to);
     }

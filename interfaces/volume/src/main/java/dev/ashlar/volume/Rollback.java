@@ -42,10 +42,12 @@ record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer ren
     }
     Optional<VolumeName> kept = Optional.empty();
     try (LeasedLog old =
-            present == NodeType.FILE ? attacher.lease(name, inode, Attacher.DETACH_WAIT) : null;
+            present == NodeType.FILE
+                ? attacher.leaseUnused(name, inode, Attacher.DETACH_WAIT)
+                : null;
         UnfinishedLog file = new UnfinishedLog(catalog, name);
         LeasedLog log =
-            attacher.leaseNew(
+            attacher.leaseUnpublished(
                 name,
                 catalog
                     .guard(name, inode)

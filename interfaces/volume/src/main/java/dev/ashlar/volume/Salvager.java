@@ -26,7 +26,7 @@ record Salvager(Catalog catalog, Attacher attacher) {
   Optional<Salvage.Report> salvage(
       VolumeName name, long inode, boolean keepLaterWrites, LongConsumer progress)
       throws AshlarException {
-    try (LeasedLog old = attacher.lease(name, inode, Attacher.DETACH_WAIT);
+    try (LeasedLog old = attacher.leaseUnused(name, inode, Attacher.DETACH_WAIT);
         PinnedLog source = catalog.pin(name, old.inode())) {
       RangeSet suspect = Salvage.survey(source, progress);
       DamagedLog damaged = new DamagedLog(source);
@@ -43,7 +43,8 @@ record Salvager(Catalog catalog, Attacher attacher) {
       }
       try (UnfinishedLog file = new UnfinishedLog(catalog, name);
           LeasedLog copy =
-              attacher.leaseNew(name, new LogDerivation(catalog).copy(name, old.inode(), file))) {
+              attacher.leaseUnpublished(
+                  name, new LogDerivation(catalog).copy(name, old.inode(), file))) {
         Salvage.Report report =
             Salvage.repair(source, copy, suspect, lostInBase, config, keepLaterWrites);
         catalog.passOn(old.inode(), copy.inode());

@@ -231,7 +231,7 @@ final class SharedVolume implements BlockDevice {
           return current;
         }
       } while (deadline.pause());
-      throw attacher.attached(name);
+      throw attacher.inUseError(name);
     } catch (AshlarException e) {
       throw revokeIfRemoved(e);
     }
@@ -251,7 +251,7 @@ final class SharedVolume implements BlockDevice {
         claim.publish();
         claimSeen = new Deadline(attacher.catalog().world, LeasedLog.TOKEN_TRUST);
       } else if (claim != null && claimSeen != null && claimSeen.expired()) {
-        attacher.preempt(claim);
+        attacher.breakEarlierMapping(claim);
       }
       LeasedLog log = attacher.tryLease(name, inode).orElse(null);
       if (log == null) {

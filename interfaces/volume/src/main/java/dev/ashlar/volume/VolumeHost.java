@@ -143,7 +143,8 @@ public final class VolumeHost {
     }
     // After a takeover, treat only as many connections as old clients as were dropped.
     boolean expected = recent.connections.getAndDecrement() > 0;
-    return attacher.isDetached(inode) || (expected && recent.volume.wasDetached())
+    return new ForcedDetach(attacher.catalog()).hasHappened(inode)
+            || (expected && recent.volume.wasDetached())
         ? HostedVolume.Mode.DETACHED
         : HostedVolume.Mode.WRITABLE;
   }

@@ -108,10 +108,12 @@ final class VolumeReceiver implements Replica.Receiver {
     if (base != null) {
       catalog.awaitAbsorbed(base);
     }
-    LeasedLog left = catalog.find(marker).isEmpty() ? null : attacher.takeOver(marker);
+    LeasedLog left = catalog.find(marker).isEmpty() ? null : attacher.leaseAfterWriter(marker);
     try {
       if (catalog.find(name).isPresent()) {
-        old = attacher.lease(name, left == null ? Attacher.DETACH_WAIT : Attacher.TAKEOVER_WAIT);
+        old =
+            attacher.leaseUnused(
+                name, left == null ? Attacher.DETACH_WAIT : Attacher.TAKEOVER_WAIT);
         requireUnchanged(old, base, snapshots, force);
       }
       Position position =
@@ -221,7 +223,7 @@ final class VolumeReceiver implements Replica.Receiver {
       if (old != null && base != null && base.withoutSnapshot().equals(name)) {
         new SharedLog(catalog, old.inode()).passOn(inode);
       }
-      work = attacher.serve(name, attacher.leaseNew(name, inode), base == null);
+      work = attacher.serve(name, attacher.leaseUnpublished(name, inode), base == null);
       // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
       if (old != null) {
         work.skipLogTo(old.size());
@@ -300,7 +302,7 @@ final class VolumeReceiver implements Replica.Receiver {
         inode, Catalog.RECEIVED_AT, Long.toString(catalog.fs.getattr(inode).changedNs()));
     work = null;
     volume.close();
-    try (LeasedLog complete = attacher.leaseNew(name, inode);
+    try (LeasedLog complete = attacher.leaseUnpublished(name, inode);
         UnfinishedLog file = new UnfinishedLog(catalog, name)) {
       if (catalog.get(marker).inode() != inode) {
         throw new AshlarException(

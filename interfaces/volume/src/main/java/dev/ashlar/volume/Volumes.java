@@ -162,7 +162,7 @@ public final class Volumes {
       if (!policy.isEmpty()) {
         fs.setxattr(inode, OutgrownPolicies.CHOSEN_XATTR, new byte[] {1}, false, false);
       }
-      LeasedLog log = attacher.leaseNew(name, inode);
+      LeasedLog log = attacher.leaseUnpublished(name, inode);
       try (AttachedVolume volume = attacher.serve(name, log, true)) {
         volume.resize(content.writeTo(volume));
       }
@@ -187,7 +187,7 @@ public final class Volumes {
     requireKind(name, false);
     var _ = catalog.get(name);
     catalog.roles(name).requireNoCopy();
-    return attacher.serve(name, attacher.takeOver(name), memoryBytes, false);
+    return attacher.serve(name, attacher.leaseAfterWriter(name), memoryBytes, false);
   }
 
   /**
@@ -195,12 +195,12 @@ public final class Volumes {
    * that were not durable are lost.
    */
   public void detachByForce(VolumeName name) throws AshlarException {
-    attacher.detachByForce(name);
+    new ForcedDetach(catalog).run(name);
   }
 
   /** Like {@link #detachByForce(VolumeName)}, but only the volume of this {@link #identity}. */
   public void detachByForce(VolumeName name, long identity) throws AshlarException {
-    catalog.guard(name, identity).run(() -> attacher.detachByForce(name));
+    catalog.guard(name, identity).run(() -> new ForcedDetach(catalog).run(name));
   }
 
   /**
@@ -210,7 +210,7 @@ public final class Volumes {
    */
   public void detachByForce(VolumeName name, long directory, String link, long linkInode)
       throws AshlarException {
-    attacher.detachByForce(name, new Command.Unlink(directory, link), linkInode);
+    new ForcedDetach(catalog).run(name, new Command.Unlink(directory, link), linkInode);
   }
 
   /** Whether a process writes a volume, or has a client that may. This asks only the masters. */
@@ -288,7 +288,7 @@ public final class Volumes {
       }
       catalog.removeAttribute(inode, Catalog.GROW_TO);
       try (AttachedVolume volume =
-          attacher.serve(name, attacher.lease(name, inode, Attacher.DETACH_WAIT), false)) {
+          attacher.serve(name, attacher.leaseUnused(name, inode, Attacher.DETACH_WAIT), false)) {
         volume.resize(size);
       }
     }
@@ -306,7 +306,7 @@ public final class Volumes {
           return;
         }
       } while (deadline.pause());
-      throw attacher.attached(name);
+      throw attacher.inUseError(name);
     } catch (AshlarException e) {
       catalog.removeAttribute(inode, Catalog.GROW_TO);
       throw e;

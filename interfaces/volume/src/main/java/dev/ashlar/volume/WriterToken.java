@@ -1,12 +1,16 @@
 package dev.ashlar.volume;
 
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Calls;
+import java.nio.charset.StandardCharsets;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
  * Identifies the latest writer of a volume, in an extended attribute of its log file. Stored as
- * {@code ID[:DETAIL] PROCESS}; older releases compare the whole text and show only PROCESS.
+ * {@code ID[:DETAIL] PROCESS}.
  *
  * @param id random; that of a movable mapping ends with {@link #MOVABLE}
  * @param detail for a gateway its {@link GatewayEndpoint}; for the background cleaner the id of the
@@ -36,6 +40,10 @@ record WriterToken(String id, String detail, String process) {
     return lastWriter().startsWith(DETACHED_PREFIX);
   }
 
+  boolean isOfMovableMapping() {
+    return id.endsWith(MOVABLE);
+  }
+
   boolean isCleaner() {
     return process.equals(CLEANER);
   }
@@ -43,6 +51,14 @@ record WriterToken(String id, String detail, String process) {
   /** The id of the last writer that could change what clients read. */
   String lastWriter() {
     return isCleaner() ? detail : id;
+  }
+
+  /** Ends the lease of a log. Returns false if this is no longer its token. */
+  boolean tryBreakLease(Catalog catalog, long inode) throws AshlarException {
+    byte[] expected = toString().getBytes(StandardCharsets.UTF_8);
+    return Calls.attempt(
+        () -> catalog.fs.internal().breakLease(inode, Catalog.WRITER, expected),
+        ErrorCode.CONFLICT);
   }
 
   @Override

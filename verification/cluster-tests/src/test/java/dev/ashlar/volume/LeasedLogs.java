@@ -14,7 +14,8 @@ public final class LeasedLogs {
 
   public static PipelinedLogFile lease(AshlarFileSystem fs, VolumeName name)
       throws AshlarException {
-    return new Attacher(new Catalog(fs, RealWorld.INSTANCE), "test", Duration.ZERO).takeOver(name);
+    return new Attacher(new Catalog(fs, RealWorld.INSTANCE), "test", Duration.ZERO)
+        .leaseAfterWriter(name);
   }
 
   /** Ends the lease but leaves the writer's token, as an expiry does. */

@@ -15,6 +15,8 @@ public sealed interface CommittedRequest extends MasterRequest.Journal {
   }
 
   /**
+   * A lookup that is current, except for the caller's own files, whose writes it knows.
+   *
    * @param inodes the files that the caller is writing
    */
   @Tag(2110)
@@ -25,14 +27,16 @@ public sealed interface CommittedRequest extends MasterRequest.Journal {
     }
   }
 
+  /** The attributes of a file as of its last commit. */
   @Tag(2111)
   record CommittedGetAttr(MasterRequest.GetAttr query) implements CommittedRequest {}
 
+  /** A listing that shows every file as of its last commit. */
   @Tag(2112)
   record CommittedReadDir(MasterRequest.ReadDir query) implements CommittedRequest {}
 
   /**
-   * Needs feature level 4.
+   * A listing that is current, except for the caller's own files, whose writes it knows.
    *
    * @param inodes the files that the caller is writing
    */
