@@ -171,6 +171,38 @@ public final class Snapshots {
     services.masters().pins().pinExisting();
   }
 
+  /**
+   * The id of the snapshot that an inode number refers to now. It is 0 for a live file, and after
+   * the snapshot's removal until a later one gets its numbers.
+   */
+  public long ownerOf(long inode) throws AshlarException {
+    return services.masters().pins().ownerOf(inode);
+  }
+
+  /** Guards an inode number that a program keeps for long. */
+  public interface Watch {
+    /** Fails with NOT_FOUND if the number has passed to a later snapshot. */
+    void confirm() throws AshlarException;
+
+    /** Returns what was just read through the number, after {@link #confirm}. */
+    default <T> T confirmed(T result) throws AshlarException {
+      confirm();
+      return result;
+    }
+  }
+
+  /** Watches an inode that was just found. Unlike a pin, it needs no closing. */
+  public Watch watch(long inode) throws AshlarException {
+    long first = ownerOf(inode);
+    return () -> {
+      long now = ownerOf(inode);
+      if (now != 0 && now != first) {
+        throw new AshlarException(
+            ErrorCode.NOT_FOUND, "The snapshot was removed: see 'ashlar snapshot list'");
+      }
+    };
+  }
+
   /** The locks and holds of a directory's snapshots, by the names of those that have any. */
   public Map<String, TreeReply.Protection> protections(long directory) throws AshlarException {
     return protections(directory, "");

@@ -1,5 +1,6 @@
 package dev.ashlar.files;
 
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.SnapshotIds;
@@ -28,6 +29,8 @@ final class Listing extends Spliterators.AbstractSpliterator<FileStatus> {
   /** The path of the last entry, which starts with those of all open levels. */
   private String path;
 
+  private Snapshots.@Nullable Watch watch;
+
   private Listing(Session session, String top, long inode, int maxDepth) {
     super(Long.MAX_VALUE, Spliterator.ORDERED | Spliterator.NONNULL);
     this.session = session;
@@ -43,10 +46,16 @@ final class Listing extends Spliterators.AbstractSpliterator<FileStatus> {
 
   private void descend(long inode) {
     if (levels.size() < maxDepth) {
-      DirectoryCursor entries =
-          new DirectoryCursor(after -> session.posix().readdir(inode, after, DirectoryCursor.PAGE));
+      DirectoryCursor entries = new DirectoryCursor(after -> page(inode, after));
       levels.push(new Level(inode, path.length(), entries));
     }
+  }
+
+  /** The first page of the top directory starts the watch, which covers the whole tree. */
+  private MasterReply.Entries page(long inode, String after) throws AshlarException {
+    Snapshots.Watch started = watch == null ? session.client().snapshots().watch(inode) : watch;
+    watch = started;
+    return started.confirmed(session.posix().readdir(inode, after, DirectoryCursor.PAGE));
   }
 
   @Override

@@ -3,6 +3,7 @@ package dev.ashlar.files;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
 
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
@@ -40,12 +41,13 @@ final class TreeClone implements Subtrees.Visitor {
     if (target.resolveSibling(".").toRealPath().startsWith(real)) {
       throw intoItself(session, source);
     }
+    Snapshots.Watch watch = session.client().snapshots().watch(top.inode());
     Subtrees.Lister lister =
         (_, directory) -> {
           long inode = directory.attr().inode();
           DirectoryCursor entries =
-              new DirectoryCursor(
-                  after -> session.posix().readdir(inode, after, DirectoryCursor.PAGE));
+              new DirectoryCursor(after ->
+                  watch.confirmed(session.posix().readdir(inode, after, DirectoryCursor.PAGE)));
           return _ -> entries.next();
         };
     try (OrderedTasks tasks = new OrderedTasks(RealWorld.INSTANCE)) {

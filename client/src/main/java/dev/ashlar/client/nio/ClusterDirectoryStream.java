@@ -1,6 +1,9 @@
 package dev.ashlar.client.nio;
 
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.BucketView;
+import dev.ashlar.client.Snapshots;
+import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
@@ -34,18 +37,27 @@ final class ClusterDirectoryStream implements SecureDirectoryStream<Path> {
   private final long inode;
   private final Filter<? super Path> filter;
   private final Iterator<MasterReply.Entry> entries;
+  private final Snapshots.Watch watch;
   private boolean started;
   private volatile boolean closed;
 
-  private ClusterDirectoryStream(ClusterPath directory, long inode, Filter<? super Path> filter) {
+  private ClusterDirectoryStream(ClusterPath directory, long inode, Filter<? super Path> filter)
+      throws IOException {
     this.directory = directory;
     this.inode = inode;
     this.filter = Objects.requireNonNull(filter);
-    this.entries = new BucketView(directory.getFileSystem().client()).list(inode);
+    AshlarFileSystem fs = directory.getFileSystem().client();
+    watch = Errors.call(directory, () -> fs.snapshots().watch(inode));
+    BucketView view = new BucketView(fs);
+    this.entries =
+        new DirectoryCursor(after ->
+            watch.confirmed(
+                view.page(inode, after, from -> fs.readdir(inode, from, DirectoryCursor.PAGE))))
+            .unchecked();
   }
 
-  static ClusterDirectoryStream open(
-      ClusterPath directory, long inode, Filter<? super Path> filter) {
+  static ClusterDirectoryStream open(ClusterPath directory, long inode, Filter<? super Path> filter)
+      throws IOException {
     return directory.getFileSystem().track(new ClusterDirectoryStream(directory, inode, filter));
   }
 
@@ -93,10 +105,11 @@ final class ClusterDirectoryStream implements SecureDirectoryStream<Path> {
     return own.startingAt(this::openInode);
   }
 
-  private long openInode() {
+  private long openInode() throws AshlarException {
     if (closed) {
       throw new ClosedDirectoryStreamException();
     }
+    watch.confirm();
     return inode;
   }
 

@@ -2,6 +2,7 @@ package dev.ashlar.client.nio;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
@@ -19,22 +20,26 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** An immutable path with Unix syntax. */
 final class ClusterPath implements Path {
+  /** An open directory. */
+  interface Base {
+    long inode() throws AshlarException;
+  }
+
   private final ClusterFileSystem fs;
   private final String text;
 
   /** The inode of the directory in which a relative path starts; null for the root. */
-  private final @Nullable LongSupplier base;
+  private final @Nullable Base base;
 
   ClusterPath(ClusterFileSystem fs, String input) {
     this(fs, input, null);
   }
 
-  private ClusterPath(ClusterFileSystem fs, String input, @Nullable LongSupplier base) {
+  private ClusterPath(ClusterFileSystem fs, String input, @Nullable Base base) {
     if (!FileNames.isByteString(input) || !UTF_8.newEncoder().canEncode(input)) {
       throw new InvalidPathException(input, "A path must be valid Unicode text without NUL");
     }
@@ -64,13 +69,13 @@ final class ClusterPath implements Path {
   }
 
   /** This path as seen from an open directory. The result must not reach the application. */
-  ClusterPath startingAt(LongSupplier directory) {
+  ClusterPath startingAt(Base directory) {
     return new ClusterPath(fs, text, directory);
   }
 
   /** The inode of the directory in which this path starts. */
-  long start() {
-    long directory = base == null ? Attr.ROOT : base.getAsLong();
+  long start() throws AshlarException {
+    long directory = base == null ? Attr.ROOT : base.inode();
     return isAbsolute() ? Attr.ROOT : directory;
   }
 

@@ -3,6 +3,7 @@ package dev.ashlar.hadoop;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.BucketView;
 import dev.ashlar.client.Guard;
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -115,6 +116,7 @@ final class Names {
     if (!top.isDirectory()) {
       return RemoteIterators.remoteIteratorFromSingleton(status(path, top));
     }
+    Snapshots.Watch watch = Errors.get(path, () -> fs.snapshots().watch(top.inode()));
     return new RemoteIterator<>() {
       private final Queue<FileStatus> page = new ArrayDeque<>();
       private @Nullable String after = "";
@@ -129,6 +131,7 @@ final class Names {
                   () ->
                       new BucketView(fs)
                           .page(top.inode(), from, name -> fs.readdir(top.inode(), name, PAGE)));
+          Errors.run(path, watch::confirm);
           for (MasterReply.Entry entry : entries.entries()) {
             Errors.run(path, () -> show(path, top.inode(), entry).ifPresent(page::add));
           }

@@ -66,6 +66,7 @@ public final class AshlarMount implements Closeable {
             cacheNames ? Inodes.TTL : Duration.ZERO,
             new LastAttributes(),
             temporary,
+            new SnapshotNodes(fs.snapshots()::ownerOf),
             new MovedDirectories(temporary),
             new RecentLookups());
     HandleTable handles = new HandleTable();

@@ -13,7 +13,8 @@ import java.time.Duration;
 
 /**
  * Translates between inodes and the kernel's nodes. Inode numbers are never reused, so they serve
- * as node ids, except for the temporary ids of {@link TemporaryNodes}.
+ * as node ids, except for the temporary ids of {@link TemporaryNodes} and the ids of {@link
+ * SnapshotNodes}.
  *
  * @param nameTtl how long the kernel may cache a name. It answers many calls on a cached name
  *     without a request, so only zero makes every call by path act on the current file
@@ -24,12 +25,22 @@ record Inodes(
     Duration nameTtl,
     LastAttributes last,
     TemporaryNodes temporary,
+    SnapshotNodes snapshots,
     MovedDirectories moved,
     RecentLookups recent) {
   static final Duration TTL = Duration.ofMillis(500);
   private static final int SECTOR = 512;
 
   long inode(long node) {
+    return snapshots.inode(lastingId(node));
+  }
+
+  /** See {@link SnapshotNodes#confirm}. */
+  void confirm(long node) throws AshlarException {
+    snapshots.confirm(lastingId(node));
+  }
+
+  private long lastingId(long node) {
     return node == FuseFileSystem.ROOT ? root : node > 0 ? node : temporary.inode(node);
   }
 
@@ -45,7 +56,7 @@ record Inodes(
   }
 
   long node(long inode) {
-    return inode == root ? FuseFileSystem.ROOT : inode;
+    return inode == root ? FuseFileSystem.ROOT : snapshots.node(inode);
   }
 
   /** Describes an inode for a reply that lets the kernel cache its attributes but no name. */
@@ -55,6 +66,7 @@ record Inodes(
 
   /** Like {@link #describe(Attr)}, but also lets the kernel cache its name for {@code nameTtl}. */
   NodeInfo describeEntry(long parent, String name, Attr attr) throws AshlarException {
+    snapshots.found(lastingId(parent), attr.inode());
     boolean cached =
         nameTtl.isPositive()
             && recent.cache(new Entry(parent, name), attr.inode(), System.nanoTime());

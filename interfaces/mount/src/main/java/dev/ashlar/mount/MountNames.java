@@ -63,6 +63,11 @@ record MountNames(
     return attr.isDirectory() ? inodes.moved().lookedUp(thread, entry, found, startedNs) : found;
   }
 
+  @Override
+  public void confirm(long node) throws IOException {
+    inodes.confirm(node);
+  }
+
   private boolean wasMoved(Entry from, Attr attr) throws AshlarException {
     if (attr.isDirectory() || attr.links() == 1) {
       return true;

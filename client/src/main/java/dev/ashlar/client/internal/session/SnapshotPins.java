@@ -50,6 +50,13 @@ public final class SnapshotPins {
     }
   }
 
+  /** The id of the snapshot that has the slot of an inode now, or 0 if there is none. */
+  public long ownerOf(long inode) throws AshlarException {
+    int slot = SnapshotIds.slot(inode);
+    TreeReply.Slot now = slot > 0 && slot <= SnapshotIds.MAX_SLOT ? owner(slot) : null;
+    return now == null ? 0 : now.snapshot();
+  }
+
   /** Call it after the masters have answered a query, and before the answer is used. */
   void confirm(MasterRequest answered) throws AshlarException {
     if (pins.isEmpty() && limit == Long.MAX_VALUE) {

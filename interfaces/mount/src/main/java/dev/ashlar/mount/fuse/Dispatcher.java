@@ -9,9 +9,11 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
+import java.util.EnumSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -59,6 +61,18 @@ final class Dispatcher {
   private static final int F_WRLCK = 1;
   private static final int F_UNLCK = 2;
 
+  private static final Set<Opcode> READS =
+      EnumSet.of(
+          Opcode.LOOKUP,
+          Opcode.GETATTR,
+          Opcode.READLINK,
+          Opcode.READ,
+          Opcode.LSEEK,
+          Opcode.READDIR,
+          Opcode.READDIRPLUS,
+          Opcode.GETXATTR,
+          Opcode.LISTXATTR);
+
   private final FuseFileSystem fs;
   private final NameOperations names;
   private final FileOperations files;
@@ -75,6 +89,19 @@ final class Dispatcher {
 
   /** Appends the body of the reply to {@code out}. */
   void dispatch(FuseRequest in, ByteBuffer out) throws IOException {
+    if (in.opcode() == Opcode.COPY_FILE_RANGE) {
+      names.confirm(in.node()); // it writes what it reads
+    }
+    try {
+      run(in, out);
+    } finally { // a name that is missing is a result too
+      if (READS.contains(in.opcode())) {
+        names.confirm(in.node());
+      }
+    }
+  }
+
+  private void run(FuseRequest in, ByteBuffer out) throws IOException {
     long node = in.node();
     switch (in.opcode()) {
       case INIT -> init(in, out);

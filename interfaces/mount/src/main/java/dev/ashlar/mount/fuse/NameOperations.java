@@ -14,6 +14,9 @@ public interface NameOperations {
   /** The current request fails with ESTALE, so the kernel will look its path up again. */
   default void expectRetry() {}
 
+  /** Follows each read through a node, and fails if its result must not be used. */
+  default void confirm(long node) throws IOException {}
+
   /** The kernel drops references; it got one with each name. Must not block. */
   default void forget(long node, long count) {}
 
