@@ -155,6 +155,9 @@ final class BoundedEntriesTest {
       deep = w.mkdir(deep, "d");
     }
     StateFixture.done(w.ask(new Command.Rename(Attr.ROOT, "f", deep, "f", false, false)));
+    // The search for a bucket reads two rows for each of the 513 directories that a key can span.
+    assertTrue(w.maxRows < MAX_ROWS + 100, () -> w.maxRows + " rows");
+    w.maxRows = 0;
     Caller user = Caller.of(PeerIdentity.of("user", IdentityRole.CLIENT).withUser(7, 7));
     try (WriteTxn txn = w.store.write()) {
       Changes c = w.state.begin(txn, w.nowNs);

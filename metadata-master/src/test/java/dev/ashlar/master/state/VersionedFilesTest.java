@@ -17,6 +17,8 @@ import dev.ashlar.master.state.object.KeyPath;
 import dev.ashlar.master.state.object.LifecycleTable;
 import dev.ashlar.master.state.object.ObjectLocks;
 import dev.ashlar.master.state.object.VersionChain;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
@@ -317,6 +319,8 @@ class VersionedFilesTest {
       deep = w.mkdir(deep, "d");
     }
     long file = file(deep, "k");
+    InodeRow top = w.tables(t -> Inodes.existing(t, bucket));
+    done(rename(top.parent(), top.name(), top.parent(), "x")); // no name that S3 allows
     done(w.ask(new Command.Unlink(deep, "k")));
     assertTrue(w.exists(file));
     long deepest = w.mkdir(deep, "d");

@@ -31,12 +31,6 @@ import org.jspecify.annotations.Nullable;
  * @param names lead from the bucket to the entry
  */
 public record VersionedKey(Changes c, long bucket, List<String> names) {
-  /**
-   * Further above an entry, a directory with a name of one byte is not taken for a bucket, which S3
-   * could not have created. That keeps the search below 1,000 rows.
-   */
-  private static final int NEAR_LEVELS = 320;
-
   /** Returns null unless the sender of the command must keep the versions of this entry. */
   public static @Nullable VersionedKey find(Changes c, long directory, List<String> names) {
     VersionedKey key = locate(c, directory, names);
@@ -74,12 +68,10 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
     // The directories in a bucket have valid keys, so none further up can have this one.
     int keyBytes = 0;
     for (InodeRow at = c.inode(directory); at != null; at = c.inode(at.parent())) {
-      int nameBytes = FileNames.toBytes(at.name()).length;
-      if ((nameBytes > 1 || key.size() <= NEAR_LEVELS)
-          && c.bytes(Inodes.xattrKey(at.attr().inode(), BucketXattrs.VERSIONING)) != null) {
+      if (c.bytes(Inodes.xattrKey(at.attr().inode(), BucketXattrs.VERSIONING)) != null) {
         return new VersionedKey(c, at.attr().inode(), List.copyOf(key));
       }
-      keyBytes += nameBytes + 1;
+      keyBytes += FileNames.toBytes(at.name()).length + 1;
       if (keyBytes > ObjectRequest.MAX_KEY_BYTES) {
         break;
       }
