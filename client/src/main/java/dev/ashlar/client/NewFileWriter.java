@@ -199,14 +199,18 @@ final class NewFileWriter implements FileWriter {
     }
   }
 
-  /** A pack gives a user's files the primary group, and a default retention would fix that one. */
+  /**
+   * A pack gives a file the group of a setgid directory, or else a user's primary group, and a
+   * default retention would fix that one.
+   */
   private boolean needsGroupFirst(long directory, @Nullable Owner owner) throws AshlarException {
+    if (owner == null) {
+      return false;
+    }
     Credentials credentials = fs.credentials();
     Caller user = credentials == null ? null : Caller.of(credentials.identity());
-    return owner != null
-        && user != null
-        && user.uid() != 0
-        && user.gid() != owner.gid()
+    int named = user == null || user.uid() == 0 ? owner.gid() : user.gid();
+    return fs.smallFiles().groups().in(directory, named) != owner.gid()
         && Calls.attempt(
             () -> fs.getxattr(directory, ObjectLock.XATTR),
             ErrorCode.NO_ATTRIBUTE,

@@ -1,6 +1,9 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.file.FileCloner;
+import dev.ashlar.client.internal.file.PutOptions;
 import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
@@ -213,6 +216,38 @@ public final class ObjectVersions {
 
   public void setLegalHold(long inode, boolean on) throws AshlarException {
     run(new ObjectCommand.SetLegalHold(inode, on));
+  }
+
+  /** Gives a clone its attributes while it has no name. */
+  public interface Preparation {
+    /** Changes the file through its inode. */
+    void prepare(Attr staged) throws AshlarException;
+  }
+
+  /**
+   * Clones a file for a restore. It gets its name and {@link #settleRestored} in one step.
+   *
+   * @param access replaces the list that the file inherits
+   */
+  public Attr cloneRestored(
+      long source,
+      long parent,
+      String name,
+      StageOptions options,
+      Acl access,
+      Preparation preparation)
+      throws AshlarException {
+    CommitOptions details = CommitOptions.DEFAULT.withXattr(Acl.ACCESS, access.toBytes());
+    if (services.level().recentlyAtLeast(FeatureLevel.VERSIONED_FILE_COMMANDS)) {
+      details = details.withXattr(ObjectCommand.RESTORED, new byte[0]);
+    }
+    PutOptions at = options.at(parent, List.of(), name);
+    return FileCloner.cloneFile(
+        services,
+        source,
+        new PutOptions(details.applyTo(at.name()), at.mode(), at.policy(), at.expectedSize()),
+        () -> options.commitTimeNs(services.world()),
+        preparation::prepare);
   }
 
   /** See {@link ObjectCommand.SettleRestored}. Below feature level 8 it does nothing. */

@@ -3,10 +3,13 @@ package dev.ashlar.replication;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.ObjectVersions;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommitFiles;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -138,15 +141,40 @@ final class FileEditor {
     collected.clear();
   }
 
+  private StageOptions options() {
+    return new StageOptions(
+        MetadataWriter.initialMode(metadata),
+        policy,
+        false,
+        metadata.size(),
+        metadata.modifiedNs());
+  }
+
+  /**
+   * Like {@link #finish}, but the file appears as a complete version of its bucket. Returns null,
+   * and does nothing, unless the file is a new clone.
+   */
+  @Nullable Attr finishVersion(ObjectVersions.Preparation attributes) throws AshlarException {
+    return file == null && cloneSource != null
+        ? fs.objects("/")
+            .versions()
+            .cloneRestored(cloneSource.inode(), parent, name, options(), access(), attributes)
+        : null;
+  }
+
+  private Acl access() {
+    for (CommitFiles.Xattr xattr : metadata.xattrs()) {
+      Acl acl = xattr.name().equals(Acl.ACCESS) ? Acl.parse(xattr.value()) : null;
+      if (acl != null) {
+        return acl.withMode(options().mode());
+      }
+    }
+    return Acl.of(options().mode());
+  }
+
   /** Makes the content durable, and returns the file's attributes. */
   Attr finish() throws AshlarException {
-    StageOptions options =
-        new StageOptions(
-            MetadataWriter.initialMode(metadata),
-            policy,
-            false,
-            metadata.size(),
-            metadata.modifiedNs());
+    StageOptions options = options();
     if (file == null && cloneSource != null) {
       return fs.cloneFile(cloneSource.inode(), parent, name, options);
     }

@@ -506,8 +506,25 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
       boolean isLocked = versions.isLocked(live.inode());
       boolean isKept = isLocked || versions.keepsHistoryOf(m.basePath());
       boolean differs = isKept && attributes.differs(live, wanted);
-      if (differs) {
-        live = successor(old, live, !isLocked);
+      if (differs && vacate(old, live, !isLocked)) {
+        Attr resumed = find(fs, old.parent(), old.name());
+        if (resumed == null && versions.keepsHistory()) {
+          // A restore takes no file's redundancy away.
+          String policy = Policy.parse(wanted.policy()).m() > 0 ? wanted.policy() : live.policy();
+          FileEditor content =
+              new FileEditor(fs, old.parent(), old.name(), null, wanted, policy, 0);
+          content.cloneFrom(null, old.attr()); // unless a later record has other content
+          open = new Open(content, wanted, content::finish, before, 0, true);
+          return;
+        }
+        live =
+            resumed != null
+                ? resumed
+                : fs.cloneFile(
+                    old.attr().inode(),
+                    old.parent(),
+                    old.name(),
+                    StageOptions.DEFAULT.withMode(0600).withReplace(false));
       }
       // A restore takes no file's redundancy away.
       if (mode.isLocal()
@@ -541,24 +558,15 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     return named != null && named.inode() == old.inode() ? named : fs.getattr(old.inode());
   }
 
-  /**
-   * Makes a file an old version, and returns a clone in its place. Returns the file if it is none.
-   */
-  private Attr successor(BasePaths.Found old, Attr live, boolean keep) throws AshlarException {
+  /** Makes a file an old version, to free its name. Returns false if it is no version. */
+  private boolean vacate(BasePaths.Found old, Attr live, boolean keep) throws AshlarException {
     if (old.name().startsWith(ObjectVersion.RESERVED)
         || versions.wasDetached(live.inode())
         || !versions.detach(live.inode(), keep, false)) {
       versions.unlock(live.inode());
-      return live;
+      return false;
     }
-    Attr resumed = find(fs, old.parent(), old.name());
-    return resumed != null
-        ? resumed
-        : fs.cloneFile(
-            old.attr().inode(),
-            old.parent(),
-            old.name(),
-            StageOptions.DEFAULT.withMode(0600).withReplace(false));
+    return true;
   }
 
   private void closeObject() throws IOException {
@@ -578,11 +586,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     }
     OrderedTasks.Step finish =
         () -> {
-          Attr attr = object.object.run();
-          attributes.apply(attr, object.metadata, object.before);
-          if (object.isNewVersion) {
-            versions.settle(attr.inode());
-          }
+          Attr attr = complete(object);
           if (object.link != 0 && find(fs, trash.inode(), Trash.nameOfLink(object.link)) == null) {
             fs.link(attr.inode(), trash.inode(), Trash.nameOfLink(object.link));
           }
@@ -593,6 +597,24 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
       finish.run();
     }
     open = null;
+  }
+
+  /** A restore that is interrupted must leave no version without its attributes or its lock. */
+  private Attr complete(Open object) throws AshlarException {
+    Attr version =
+        object.isNewVersion && object.content != null && versions.keepsHistory()
+            ? object.content.finishVersion(
+                staged -> attributes.apply(staged, object.metadata, object.before))
+            : null;
+    if (version != null) {
+      return version;
+    }
+    Attr attr = object.object.run();
+    attributes.apply(attr, object.metadata, object.before);
+    if (object.isNewVersion) {
+      versions.settle(attr.inode());
+    }
+    return attr;
   }
 
   private void end(Change.@Nullable Metadata wanted) throws IOException {

@@ -6,21 +6,26 @@ import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 
 import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.CommitOptions;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.Guard;
 import dev.ashlar.client.OpenFile;
 import dev.ashlar.client.OpenMode;
+import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.StoredAcl;
 import dev.ashlar.client.nio.internal.ProviderAccess.Entry;
 import dev.ashlar.protocol.Acl;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Modes;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectLock;
 import java.io.IOException;
 import java.nio.file.AtomicMoveNotSupportedException;
 import java.nio.file.CopyOption;
@@ -36,6 +41,11 @@ import java.util.UUID;
 
 /** Creates, deletes, copies and moves directory entries. */
 final class Namespace {
+  /** Half of what a commit can have. Each attribute counts with some overhead. */
+  private static final int MAX_COMMITTED_XATTR_BYTES = 512 << 10;
+
+  private static final long XATTR_OVERHEAD = 512;
+
   private Namespace() {}
 
   static Attr createDirectory(ClusterPath path, int mode) throws IOException {
@@ -217,18 +227,68 @@ final class Namespace {
         return;
       }
     }
+    // A default retention locks a file when it gets its name, so its attributes come with that.
+    boolean atOnce =
+        options.contains(COPY_ATTRIBUTES) && type == NodeType.FILE && fitsCommit(xattrs);
     Attr copy =
         switch (type) {
           case DIRECTORY -> createDirectory(target, mode);
           case SYMLINK -> createSymbolicLink(target, link);
           default -> {
-            StageOptions stage = StageOptions.DEFAULT.withMode(mode).withReplace(replace);
-            yield Errors.call(target, () -> copyFile(source.getFileSystem(), attr, target, stage));
+            StageOptions stage =
+                StageOptions.DEFAULT
+                    .withMode(mode)
+                    .withReplace(replace)
+                    .withModified(atOnce ? attr.modifiedNs() : StageOptions.NOW);
+            CommitOptions details =
+                atOnce ? commitWith(target, attr, xattrs) : CommitOptions.DEFAULT;
+            yield Errors.call(
+                target, () -> copyFile(source.getFileSystem(), attr, target, stage, details));
           }
         };
     if (options.contains(COPY_ATTRIBUTES)) {
-      setAttributes(target, copy, attr, xattrs);
+      Errors.run(
+          target,
+          () -> {
+            try {
+              setAttributes(target, copy, attr, atOnce ? Map.of() : xattrs);
+            } catch (AshlarException e) {
+              // The locked copy lacks only the access time and the special bits of the mode.
+              if (!atOnce || e.reason() != ErrorReason.OBJECT_LOCKED) {
+                throw e;
+              }
+            }
+          });
     }
+  }
+
+  private static boolean fitsCommit(Map<String, byte[]> xattrs) {
+    return xattrs.values().stream().mapToLong(value -> value.length + XATTR_OVERHEAD).sum()
+        <= MAX_COMMITTED_XATTR_BYTES;
+  }
+
+  private static CommitOptions commitWith(ClusterPath target, Attr attr, Map<String, byte[]> xattrs)
+      throws IOException {
+    CommitOptions details = CommitOptions.DEFAULT.withOwner(new Owner(attr.uid(), attr.gid()));
+    for (Map.Entry<String, byte[]> xattr : xattrs.entrySet()) {
+      details = details.withXattr(xattr.getKey(), xattr.getValue());
+    }
+    // A bucket's default ACL narrows the mode, which could not be corrected under a lock.
+    return xattrs.containsKey(Acl.ACCESS) || !mayLock(target)
+        ? details
+        : details.withXattr(Acl.ACCESS, Acl.of(attr.mode() & 0777).toBytes());
+  }
+
+  private static boolean mayLock(ClusterPath target) throws IOException {
+    long directory = Lookup.entry(target).parent();
+    return Errors.call(
+        target,
+        () ->
+            Calls.attempt(
+                () -> target.getFileSystem().client().getxattr(directory, ObjectLock.XATTR),
+                ErrorCode.NO_ATTRIBUTE,
+                ErrorCode.INVALID,
+                ErrorCode.PERMISSION));
   }
 
   private static int modeWithoutAcl(ClusterPath path, Attr attr) throws IOException {
@@ -250,7 +310,9 @@ final class Namespace {
   }
 
   static void copyAttributes(ClusterPath source, Attr attr, ClusterPath target) throws IOException {
-    setAttributes(target, Lookup.attr(target, false), attr, copiedXattrs(source, attr));
+    Attr copy = Lookup.attr(target, false);
+    Map<String, byte[]> xattrs = copiedXattrs(source, attr);
+    Errors.run(target, () -> setAttributes(target, copy, attr, xattrs));
   }
 
   /** The user's attributes, and then the ACLs, without which the mode could grant too much. */
@@ -277,38 +339,38 @@ final class Namespace {
     AttrChange times = AttrChange.NONE.accessedNs(attr.accessedNs()).modifiedNs(attr.modifiedNs());
     AttrChange all = times.uid(attr.uid()).gid(attr.gid());
     boolean link = Lookup.isLink(attr);
-    Errors.run(
-        target,
-        () -> {
-          if (!xattrs.isEmpty() && (copy.mode() & 0200) == 0) { // user.* needs write permission
-            var _ = posix.setattr(copy.inode(), AttrChange.NONE.mode(copy.mode() | 0200));
-          }
-          for (Map.Entry<String, byte[]> xattr : xattrs.entrySet()) {
-            posix.xattrs().set(copy.inode(), xattr.getKey(), xattr.getValue(), false, false);
-          }
-          var _ =
-              Calls.recover(
-                  () -> posix.setattr(copy.inode(), link ? all : all.mode(attr.mode())),
-                  () -> posix.setattr(copy.inode(), link ? times : times.mode(attr.mode() & 01777)),
-                  ErrorCode.PERMISSION);
-        });
+    if (!xattrs.isEmpty() && (copy.mode() & 0200) == 0) { // user.* needs write permission
+      var _ = posix.setattr(copy.inode(), AttrChange.NONE.mode(copy.mode() | 0200));
+    }
+    for (Map.Entry<String, byte[]> xattr : xattrs.entrySet()) {
+      posix.xattrs().set(copy.inode(), xattr.getKey(), xattr.getValue(), false, false);
+    }
+    var _ =
+        Calls.recover(
+            () -> posix.setattr(copy.inode(), link ? all : all.mode(attr.mode())),
+            () -> posix.setattr(copy.inode(), link ? times : times.mode(attr.mode() & 01777)),
+            ErrorCode.PERMISSION);
   }
 
   private static Attr copyFile(
-      ClusterFileSystem from, Attr attr, ClusterPath target, StageOptions options)
+      ClusterFileSystem from,
+      Attr attr,
+      ClusterPath target,
+      StageOptions options,
+      CommitOptions details)
       throws IOException {
     Entry entry = options.replace() ? Lookup.changeableEntry(target) : Lookup.newEntry(target);
     try (OpenFile file = from.posix().open(attr.inode(), OpenMode.READ)) {
       var _ = file.sync(); // the copy includes what other channels have buffered
     }
     if (from == target.getFileSystem()) {
-      return from.client().cloneFile(attr.inode(), entry.parent(), entry.name(), options);
+      return from.client().cloneFile(attr.inode(), entry.parent(), entry.name(), options, details);
     }
     try (FileReader in = from.client().reader(attr.inode());
         FileWriter out =
             target.getFileSystem().client().stage(entry.parent(), entry.name(), options)) {
       in.transferTo(out);
-      return out.commit();
+      return out.commit(details);
     }
   }
 

@@ -11,6 +11,7 @@ import dev.ashlar.client.CommitOptions;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.client.nio.AshlarFileSystemProvider;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -30,8 +31,11 @@ import dev.ashlar.replication.internal.ObjectLocks;
 import dev.ashlar.replication.internal.TreeLock;
 import dev.ashlar.s3.S3Gateway;
 import java.io.IOException;
+import java.net.URI;
+import java.nio.file.FileSystem;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -427,6 +431,58 @@ class BucketHistoryTest extends BucketSites {
     Files.writeString(local.resolve("synced"), "newer");
     first.site.run("put " + local.resolve("synced") + " " + path + "/user/k --credentials " + user);
     assertEquals(8, fs.resolve(path + "/user/k").attr().gid());
+
+    fs.setattr(own, AttrChange.NONE.gid(9).mode(02700));
+    first.site.run("put " + local.resolve("synced") + " " + path + "/user/k");
+    assertEquals(8, fs.resolve(path + "/user/k").attr().gid());
+
+    try (FileSystem nio =
+        new AshlarFileSystemProvider()
+            .newFileSystem(
+                URI.create("ashlar://" + first.site.cluster.address()),
+                Map.of(
+                    "credentials",
+                    first.site.cluster.issueDirectory(
+                        PeerIdentity.of("nio", IdentityRole.CLIENT))))) {
+      Files.copy(
+          nio.getPath("/" + bucket + "/synced"),
+          nio.getPath(path + "/nio"),
+          StandardCopyOption.COPY_ATTRIBUTES);
+    }
+    assertLockedCopy(path + "/nio");
+  }
+
+  @Test
+  void restoredFileIsCompleteAndLockedAsSoonAsItHasItsName() throws IOException {
+    createWithLock();
+    AshlarFileSystem fs = first.site.fs;
+    String version = first.put(bucket, "gone", 1);
+    first.put(bucket, "changed", 1);
+    for (String key : List.of("/gone", "/changed")) {
+      fs.setxattr(inode(first, path + key), "user.colour", new byte[] {7}, false, false);
+      fs.setattr(inode(first, path + key), AttrChange.NONE.uid(7));
+      fs.setattr(inode(first, path + key), AttrChange.NONE.mode(04550).modifiedNs(5));
+    }
+    var snapshot = fs.snapshots().create(inode(first, path), "s");
+    first.s3.deleteObject(b -> b.bucket(bucket).key("gone").versionId(version));
+    fs.setattr(inode(first, path + "/changed"), AttrChange.NONE.mode(0600));
+    fs.objects("/")
+        .versions()
+        .setBucketLock(inode(first, path), new DefaultRetention(ObjectLock.Mode.COMPLIANCE, 1, 0));
+    try (var client = first.intercepted(bucket)) {
+      client.intercept((request, forward) ->
+          request instanceof ObjectCommand.SettleRestored
+              ? InterceptedClient.failure(ErrorCode.INVALID, "killed")
+              : forward.get());
+      Restorer.restore(client.files(), RealWorld.INSTANCE, snapshot, List.of(), _ -> {});
+    }
+    for (String key : List.of("/gone", "/changed")) {
+      Attr file = fs.resolve(path + key).attr();
+      assertEquals(
+          List.of(04550, 7, 5L), List.of(file.mode() & 07777, file.uid(), file.modifiedNs()));
+      assertEquals(7, fs.getxattr(file.inode(), "user.colour")[0]);
+      assertTrue(new ObjectLocks(fs).isLocked(file.inode()));
+    }
   }
 
   private void assertLockedCopy(String file) throws IOException {

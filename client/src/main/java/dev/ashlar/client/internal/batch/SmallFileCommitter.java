@@ -41,6 +41,7 @@ public final class SmallFileCommitter {
   private static final long BUSY_NS = 500_000_000;
 
   private final ClientServices services;
+  private final DirectoryGroups groups;
   private final Supplier<PackWriter> writers;
   private final Turns turns;
   private final World.Signal arrival;
@@ -60,6 +61,7 @@ public final class SmallFileCommitter {
 
   public SmallFileCommitter(ClientServices services, Supplier<PackWriter> writers) {
     this.services = services;
+    groups = new DirectoryGroups(services);
     this.writers = writers;
     this.turns =
         new Turns(MAX_WAITING, () -> services.masters().outage(services.config().masterDeadline()));
@@ -275,5 +277,9 @@ public final class SmallFileCommitter {
   /** Whether the error means that the staged data is gone and nothing was published. */
   public static boolean isStagedDataLost(AshlarException e) {
     return e.code() == ErrorCode.CONFLICT || e.code() == ErrorCode.LEASE_LOST;
+  }
+
+  public DirectoryGroups groups() {
+    return groups;
   }
 }

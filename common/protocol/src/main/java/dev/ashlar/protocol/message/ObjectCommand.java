@@ -31,6 +31,12 @@ public sealed interface ObjectCommand extends Command.Extension {
    */
   String COMPLETED_UPLOAD = "ashlar.completed-upload";
 
+  /**
+   * An instruction among the extended attributes of a commit, from feature level 8. The commit also
+   * does what {@link SettleRestored} does.
+   */
+  String RESTORED = "ashlar.restored";
+
   /** The extended attribute of a directory that goes away with its last object. */
   String IMPLICIT = "user.s3-implicit";
 

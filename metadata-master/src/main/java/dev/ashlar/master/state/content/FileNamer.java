@@ -7,6 +7,7 @@ import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.object.ArchiveGuard;
+import dev.ashlar.master.state.object.Drafts;
 import dev.ashlar.master.state.object.ObjectWrite;
 import dev.ashlar.master.state.object.VersionWrite;
 import dev.ashlar.master.state.object.VersionedKey;
@@ -105,7 +106,7 @@ public final class FileNamer {
     Inodes.validName(c, name.name());
     ObjectWrite object = ObjectWrite.check(c, name);
     for (CommitFiles.Xattr xattr : name.xattrs()) {
-      if (object == null || !ObjectWrite.isDirective(xattr)) {
+      if ((object == null || !ObjectWrite.isDirective(xattr)) && !marksRestored(xattr)) {
         Attributes.requireInitial(c, xattr.name(), xattr.value());
       }
     }
@@ -294,9 +295,17 @@ public final class FileNamer {
     VersionWrite object = versionWrite(resolve(name), name);
     if (object == null) {
       replace(inode, name);
+      if (name.xattrs().stream().anyMatch(this::marksRestored)) {
+        new Drafts(c).settleRestored(inode);
+      }
     } else {
       object.link(names, inode, () -> replace(inode, name));
     }
+  }
+
+  private boolean marksRestored(CommitFiles.Xattr xattr) {
+    return c.level() >= FeatureLevel.VERSIONED_FILE_COMMANDS
+        && xattr.name().equals(ObjectCommand.RESTORED);
   }
 
   private void replace(long inode, Name name) {
@@ -308,7 +317,7 @@ public final class FileNamer {
     }
     names.add(directory, name.name(), inode);
     name.xattrs().stream()
-        .filter(xattr -> !ObjectWrite.isDirective(xattr))
+        .filter(xattr -> !ObjectWrite.isDirective(xattr) && !marksRestored(xattr))
         .forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
   }
 

@@ -127,7 +127,7 @@ public record Drafts(Changes c) {
   }
 
   /** See {@link ObjectCommand.SettleRestored}. */
-  void settleRestored(long inode) {
+  public void settleRestored(long inode) {
     c.requireLevel(FeatureLevel.VERSIONED_FILE_COMMANDS, "Versioning a restored file");
     TreeGuard.requireLive(inode);
     InodeRow file = Inodes.file(c, inode);
