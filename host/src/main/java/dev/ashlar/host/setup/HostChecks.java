@@ -447,7 +447,8 @@ final class HostChecks {
       }
       cluster.servers().forEach(known -> addresses.add(known.address()));
       failedDisks = failedPaths(cluster.disksOf(server == null ? "" : server.name()));
-      safeguards = cluster.masters().safeguards().orElse(null);
+      safeguards =
+          cluster.masters().safeguards(ProductionAdvice.configuredRoots(host.etc)).orElse(null);
       FeatureReply.Features features = cluster.masters().features();
       if (features.supported() != FeatureLevel.LATEST) {
         problem(

@@ -37,8 +37,12 @@ interface Masters extends AutoCloseable {
 
   HealthReport health() throws IOException;
 
-  /** Empty if the masters do not tell, for example because the credentials are not an admin's. */
-  Optional<Safeguards> safeguards();
+  /**
+   * Empty if the masters do not tell, for example because the credentials are not an admin's.
+   *
+   * @param bucketRoots where buckets are sought, besides the roots of the running gateways
+   */
+  Optional<Safeguards> safeguards(List<String> bucketRoots);
 
   MonitorReply.Ssds ssds() throws IOException;
 

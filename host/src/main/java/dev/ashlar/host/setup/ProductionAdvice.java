@@ -20,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -27,6 +28,11 @@ import java.util.stream.Stream;
  * without these things, so the findings are advice and do not change the exit code.
  */
 final class ProductionAdvice {
+  private static final Pattern GATEWAY_OPTIONS =
+      Pattern.compile("(?m)^\\h*ASHLAR_S3_OPTIONS=([\"']?)(.*)\\1\\h*$");
+  private static final Pattern ROOT =
+      Pattern.compile("(?:^|\\h)--root[=\\h]+(?:([\"'])(/.*?)\\1|(/\\S*))");
+
   private ProductionAdvice() {}
 
   static List<Finding> about(Safeguards cluster) {
@@ -46,6 +52,22 @@ final class ProductionAdvice {
       }
     }
     return roots;
+  }
+
+  /** The root of this host's gateway service, if it has one, whether or not the service runs. */
+  static List<String> configuredRoots(Path etc) {
+    String text;
+    try {
+      text = Files.readString(etc.resolve("environment"));
+    } catch (IOException e) {
+      return List.of(); // advice must never fail a check
+    }
+    return GATEWAY_OPTIONS
+        .matcher(text.replace("\\\n", "").replace("\\\"", "\""))
+        .results()
+        .flatMap(line -> ROOT.matcher(line.group(2)).results())
+        .map(root -> Paths.normalize(root.group(root.group(2) == null ? 3 : 2)))
+        .toList();
   }
 
   private static Finding aboutOpenBucket(String path) {
@@ -114,7 +136,9 @@ final class ProductionAdvice {
               health.reasons().isEmpty(),
               "Its health is " + health.verdict(),
               "Run 'ashlar health'"));
-      masters.safeguards().ifPresent(safeguards -> findings.addAll(about(safeguards)));
+      masters
+          .safeguards(configuredRoots(host.etc))
+          .ifPresent(safeguards -> findings.addAll(about(safeguards)));
       return findings;
     } catch (IOException | IllegalArgumentException e) {
       return List.of(

@@ -52,6 +52,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
@@ -99,7 +100,7 @@ record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Mas
   }
 
   @Override
-  public Optional<Safeguards> safeguards() {
+  public Optional<Safeguards> safeguards(List<String> bucketRoots) {
     try {
       List<NotifyTarget.Kind> targets =
           fs
@@ -115,16 +116,18 @@ record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Mas
               targets.contains(NotifyTarget.Kind.PING),
               !fs.snapshots().schedules().isEmpty(),
               !fs.snapshots().siteJobs().isEmpty() || !fs.snapshots().replicas(0, "").isEmpty(),
-              openBuckets()));
+              openBuckets(bucketRoots)));
     } catch (AshlarException e) {
       return Optional.empty(); // advice must never fail a check
     }
   }
 
   /** The paths of the buckets whose modes let a group or all users list them. */
-  private List<String> openBuckets() throws AshlarException {
+  private List<String> openBuckets(List<String> configured) throws AshlarException {
+    Set<String> roots = ProductionAdvice.bucketRoots(ProcessesQuery.fetch(fs.admin()).clients());
+    roots.addAll(configured);
     List<String> open = new ArrayList<>();
-    for (String root : ProductionAdvice.bucketRoots(ProcessesQuery.fetch(fs.admin()).clients())) {
+    for (String root : roots) {
       open.addAll(openBuckets(root));
     }
     return open;

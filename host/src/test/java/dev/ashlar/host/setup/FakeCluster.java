@@ -68,7 +68,7 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
   }
 
   @Override
-  public Optional<Safeguards> safeguards() {
+  public Optional<Safeguards> safeguards(List<String> bucketRoots) {
     return Optional.of(new Safeguards(false, false, false, false, List.of()));
   }
 

@@ -116,4 +116,15 @@ class HostChecksTest {
             .toString();
     assertTrue(advice.contains("ashlar s3 bucket close --root '/look at me' b"), advice);
   }
+
+  @Test
+  void rootOfAStoppedGatewayComesFromTheServiceSettings(@TempDir Path etc) throws IOException {
+    assertEquals(List.of(), ProductionAdvice.configuredRoots(etc));
+    for (String root : List.of("--root /s3/", "--root=/s3", "--root '/s3'", "\\\n --root /s3")) {
+      Files.writeString(
+          etc.resolve("environment"),
+          "#ASHLAR_S3_OPTIONS=\"--root /old\"\nASHLAR_S3_OPTIONS=\"--listen a:1 " + root + "\"\n");
+      assertEquals(List.of("/s3"), ProductionAdvice.configuredRoots(etc));
+    }
+  }
 }
