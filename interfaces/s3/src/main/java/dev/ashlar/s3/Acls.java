@@ -43,11 +43,7 @@ record Acls(Storage storage) {
   }
 
   private static XmlWriter startGrant(XmlWriter xml, String type) {
-    return xml.start("Grant")
-        .start(
-            "Grantee xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\" xsi:type=\""
-                + type
-                + "\"");
+    return xml.start("Grant").start("Grantee").type(type);
   }
 
   /** PutObjectAcl and PutBucketAcl. {@link Routes} has checked the value of x-amz-acl. */

@@ -1,43 +1,59 @@
 package dev.ashlar.s3.wire;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static javax.xml.XMLConstants.W3C_XML_SCHEMA_INSTANCE_NS_URI;
 
+import java.io.StringWriter;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import javax.xml.stream.XMLOutputFactory;
+import javax.xml.stream.XMLStreamException;
+import javax.xml.stream.XMLStreamWriter;
 import org.jspecify.annotations.Nullable;
 
 /** Builds the document of a response. */
 public final class XmlWriter {
   private static final String NAMESPACE = "http://s3.amazonaws.com/doc/2006-03-01/";
+  private static final Pattern NOT_XML =
+      Pattern.compile("[\\x00-\\x1f\\ufffe\\uffff&&[^\\t\\n\\r]]");
 
-  private final StringBuilder text =
-      new StringBuilder("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
-  private final Deque<String> open = new ArrayDeque<>();
-
-  public XmlWriter(String root) {
-    text.append('<')
-        .append(root)
-        .append(root.equals("Error") ? "" : " xmlns=\"" + NAMESPACE + '"')
-        .append('>');
-    open.push(root);
+  private interface Step {
+    void run() throws XMLStreamException;
   }
 
-  /**
-   * @param tag the name, and any attributes after a space
-   */
-  public XmlWriter start(String tag) {
-    text.append('<').append(tag).append('>');
-    int space = tag.indexOf(' ');
-    open.push(space < 0 ? tag : tag.substring(0, space));
-    return this;
+  private final StringWriter text = new StringWriter();
+  private final XMLStreamWriter out;
+
+  public XmlWriter(String root) {
+    try {
+      out = XMLOutputFactory.newDefaultFactory().createXMLStreamWriter(text);
+      out.writeStartDocument("UTF-8", "1.0");
+      out.writeCharacters("\n");
+      out.writeStartElement(root);
+      if (!root.equals("Error")) {
+        out.writeDefaultNamespace(NAMESPACE);
+      }
+    } catch (XMLStreamException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  public XmlWriter start(String name) {
+    return write(() -> out.writeStartElement(name));
+  }
+
+  /** Gives the element that was just started an {@code xsi:type}. */
+  public XmlWriter type(String type) {
+    return write(() -> {
+      out.writeNamespace("xsi", W3C_XML_SCHEMA_INSTANCE_NS_URI);
+      out.writeAttribute("xsi", W3C_XML_SCHEMA_INSTANCE_NS_URI, "type", type);
+    });
   }
 
   public XmlWriter end() {
-    text.append("</").append(open.pop()).append('>');
-    return this;
+    return write(out::writeEndElement);
   }
 
   /** Adds an element, unless the value is null. As in S3, control characters become references. */
@@ -65,41 +81,36 @@ public final class XmlWriter {
 
   /** Adds text that is only for display, so that no character can make the document invalid. */
   public XmlWriter addDisplayed(String name, String value) {
-    StringBuilder valid = new StringBuilder();
-    value
-        .codePoints()
-        .forEach(c ->
-            valid.appendCodePoint(
-                (c < ' ' && c != '\n' && c != '\t' && c != '\r') || c == 0xfffe || c == 0xffff
-                    ? '?'
-                    : c));
-    return add(name, valid);
+    return add(name, NOT_XML.matcher(value).replaceAll("?"));
   }
 
+  /** The library writes control characters as they are, and a parser would read CR as LF. */
   private XmlWriter text(String value) {
-    for (int i = 0; i < value.length(); i++) {
-      char c = value.charAt(i);
-      switch (c) {
-        case '<' -> text.append("&lt;");
-        case '>' -> text.append("&gt;");
-        case '&' -> text.append("&amp;");
-        case '"' -> text.append("&quot;");
-        default -> {
-          if (c < ' ') {
-            text.append("&#").append((int) c).append(';');
-          } else {
-            text.append(c);
-          }
+    return write(() -> {
+      int from = 0;
+      for (int i = 0; i < value.length(); i++) {
+        if (value.charAt(i) < ' ') {
+          out.writeCharacters(value.substring(from, i));
+          out.writeEntityRef("#" + (int) value.charAt(i));
+          from = i + 1;
         }
       }
-    }
-    return this;
+      out.writeCharacters(value.substring(from));
+    });
   }
 
-  public byte[] finish() {
-    while (!open.isEmpty()) {
-      end();
+  private XmlWriter write(Step step) {
+    try {
+      step.run();
+      return this;
+    } catch (XMLStreamException e) {
+      throw new IllegalStateException(e);
     }
+  }
+
+  /** Ends all open elements. */
+  public byte[] finish() {
+    write(out::writeEndDocument).write(out::flush);
     return text.toString().getBytes(UTF_8);
   }
 }
