@@ -1,5 +1,6 @@
 package dev.ashlar.cli;
 
+import dev.ashlar.protocol.internal.text.ByteSize;
 import java.math.BigDecimal;
 import java.util.Locale;
 import java.util.regex.Matcher;
@@ -40,22 +41,9 @@ public final class Sizes {
     return (bytes >> 10 * power) + (power == 0 ? "" : "kmgtp".substring(power - 1, power));
   }
 
-  /** Formats for display, rounded to about three digits: 0 B, 1023 B, 1.00 KiB, 12.0 MiB. */
+  /** See {@link ByteSize#of}. */
   public static String human(long bytes) {
-    if (bytes < 1024) {
-      return bytes + " B";
-    }
-    double value = bytes;
-    int unit = -1;
-    while (value >= 1023.95 && unit < UNITS.length() - 1) {
-      value /= 1024;
-      unit++;
-    }
-    return String.format(
-        Locale.ROOT,
-        value < 9.995 ? "%.2f %ciB" : value < 99.95 ? "%.1f %ciB" : "%.0f %ciB",
-        value,
-        UNITS.charAt(unit));
+    return ByteSize.of(bytes);
   }
 
   /** Formats a rate in 10^6 bytes per second, such as 327 MB/s. */

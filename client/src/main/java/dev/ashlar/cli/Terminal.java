@@ -1,7 +1,7 @@
 package dev.ashlar.cli;
 
 import dev.ashlar.cli.internal.NameOutput;
-import dev.ashlar.cli.posix.Libc;
+import dev.ashlar.linux.Libc;
 import dev.ashlar.protocol.internal.text.SafeText;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;

@@ -3,7 +3,7 @@ package dev.ashlar.cli.internal;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Terminal;
-import dev.ashlar.cli.posix.Libc;
+import dev.ashlar.linux.Libc;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -18,7 +18,7 @@ public final class Confirmation {
 
   /** False in a script, which is never asked. */
   public static boolean isPossible(Terminal terminal) {
-    return terminal.errIsTerminal() && Libc.isTerminal(STANDARD_INPUT);
+    return terminal.errIsTerminal() && Libc.terminalColumns(STANDARD_INPUT) >= 0;
   }
 
   /** The option with which a script passes {@link #require}. */

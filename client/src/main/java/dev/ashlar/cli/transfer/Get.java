@@ -5,8 +5,8 @@ import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.internal.sync.OwnMounts;
 import dev.ashlar.cli.internal.sync.SourceChangedException;
-import dev.ashlar.cli.posix.Libc;
 import dev.ashlar.cli.posix.LocalPaths;
+import dev.ashlar.cli.posix.PathCalls;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.DataRange;
 import dev.ashlar.client.FileReader;
@@ -296,7 +296,7 @@ public final class Get implements AutoCloseable {
           if (!FileNames.hasEscapes(text) && Path.of(text).toString().equals(text)) {
             Files.createSymbolicLink(fresh, Path.of(text));
           } else {
-            Libc.symlink(text, fresh); // Path drops trailing and repeated slashes
+            PathCalls.symlink(text, fresh); // Path drops trailing and repeated slashes
           }
           LocalAttributes.setModified(fresh, attr.modifiedNs(), target, progress);
           if (given != null) {

@@ -2,8 +2,8 @@ package dev.ashlar.cli.transfer;
 
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.internal.FileAttributes;
-import dev.ashlar.cli.posix.Libc;
 import dev.ashlar.cli.posix.LocalPaths;
+import dev.ashlar.cli.posix.PathCalls;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.NodeType;
@@ -92,9 +92,9 @@ final class LocalAttributes {
 
   static Map<String, byte[]> xattrs(Path file, Predicate<String> wanted) throws IOException {
     Map<String, byte[]> xattrs = new TreeMap<>();
-    for (String name : Libc.xattrs(file)) {
+    for (String name : PathCalls.xattrs(file)) {
       if (wanted.test(name)) {
-        xattrs.put(name, Libc.xattr(file, name));
+        xattrs.put(name, PathCalls.xattr(file, name));
       }
     }
     return xattrs;
@@ -118,13 +118,13 @@ final class LocalAttributes {
     Set<String> names =
         new TreeSet<>(Comparator.reverseOrder()); // an ACL sets the mode, so it comes after user.*
     names.addAll(wanted.xattrs().keySet());
-    Libc.xattrs(file).stream().filter(FileAttributes::isCopied).forEach(names::add);
+    PathCalls.xattrs(file).stream().filter(FileAttributes::isCopied).forEach(names::add);
     if (!names.isEmpty() && (present.mode() & 0200) == 0) {
       setMode(file, present.mode() | 0200);
     }
     int mode = hasOwner ? wanted.mode() : wanted.mode() & 01777;
     for (String name : names) {
-      if (!Libc.changeXattr(file, name, wanted.xattrs().get(name))) {
+      if (!PathCalls.changeXattr(file, name, wanted.xattrs().get(name))) {
         lost.accept("extended attributes or ACLs");
         mode = name.equals(Acl.ACCESS) ? Modes.withoutAcl(mode, wanted.xattrs().get(name)) : mode;
       }
@@ -186,7 +186,7 @@ final class LocalAttributes {
       throws IOException {
     Instant time = Instant.EPOCH.plusNanos(ns);
     // The JDK turns most earlier times into 1970. It also opens the file, which ends its lock.
-    Libc.setModified(file, time);
+    PathCalls.setModified(file, time);
     if (time.isBefore(PORTABLE_FROM) || time.isAfter(PORTABLE_UNTIL)) {
       Instant stored = Files.getLastModifiedTime(file, LinkOption.NOFOLLOW_LINKS).toInstant();
       if (Math.abs(stored.getEpochSecond() - time.getEpochSecond()) > MAX_ROUNDING_SECONDS) {

@@ -20,7 +20,7 @@ class LibcTimesTest {
     Files.setAttribute(file, "lastAccessTime", accessed);
     Instant modified = Instant.parse("2020-05-05T10:00:00Z");
 
-    Libc.setModified(file, modified);
+    PathCalls.setModified(file, modified);
 
     assertEquals(modified, Files.getLastModifiedTime(file).toInstant());
     assertNotEquals(accessed, Files.getAttribute(file, "lastAccessTime"));

@@ -44,6 +44,7 @@ public final class Libc {
   private static final int PROT_READ_WRITE = 1 | 2;
   private static final int MAP_PRIVATE_ANONYMOUS = 2 | 0x20;
   private static final short POLLRDHUP = 0x2000;
+  private static final long TIOCGWINSZ = 0x5413;
   private static final int MAX_MESSAGE_BYTES = 1024;
 
   private Libc() {}
@@ -112,6 +113,17 @@ public final class Libc {
 
   public static int ioctl(int fd, long request, MemorySegment argument) {
     return callInt("ioctl", fd, request, argument);
+  }
+
+  /** The width of the terminal behind a descriptor: 0 if it is unknown, -1 for no terminal. */
+  public static int terminalColumns(int fd) {
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment winsize = arena.allocate(JAVA_SHORT, 4); // rows, columns, pixel sizes
+      ioctl(fd, TIOCGWINSZ, winsize);
+      return Short.toUnsignedInt(winsize.getAtIndex(JAVA_SHORT, 1));
+    } catch (Errno e) {
+      return -1;
+    }
   }
 
   public static void mkdir(Path path, int mode) {

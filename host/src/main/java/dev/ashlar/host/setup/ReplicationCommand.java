@@ -21,6 +21,7 @@ import dev.ashlar.maintenance.ReplicateCommand;
 import dev.ashlar.maintenance.SiteActions;
 import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.text.SafeText;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -276,7 +277,7 @@ public final class ReplicationCommand extends CompoundCommand {
               : directory.getFirst());
     }
     STORED.stream().filter(in::has).forEach(option -> job.put(option, in.text(option, "")));
-    if (job.values().stream().anyMatch(value -> value.chars().anyMatch(Character::isISOControl))) {
+    if (job.values().stream().anyMatch(SafeText::hasControls)) {
       throw new UsageException("A job cannot store a name with control characters");
     }
     boolean hasCa = Files.isReadable(host.ca.resolve(CertificateAuthority.KEY_FILE));

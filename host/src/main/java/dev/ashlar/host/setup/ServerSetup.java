@@ -16,6 +16,7 @@ import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.PeerFile;
+import dev.ashlar.protocol.internal.text.SafeText;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -133,7 +134,7 @@ final class ServerSetup {
     Set<Object> seen = new HashSet<>();
     for (DiskDir disk : disks) {
       Path path = disk.path();
-      if (path.toString().chars().anyMatch(Character::isISOControl)) {
+      if (SafeText.hasControls(path.toString())) {
         throw new UsageException(where + ": the path of a disk must not hold control characters");
       }
       if (Files.exists(path)

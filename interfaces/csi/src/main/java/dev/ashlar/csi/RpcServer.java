@@ -2,6 +2,7 @@ package dev.ashlar.csi;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.protocol.internal.text.SafeText;
 import io.grpc.HandlerRegistry;
 import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
@@ -83,7 +84,7 @@ final class RpcServer implements AutoCloseable {
                     "{} failed with {}: {}",
                     method.getBareMethodName(),
                     status.getCode(),
-                    String.valueOf(status.getDescription()).replaceAll("\\p{Cc}", " "),
+                    SafeText.of(String.valueOf(status.getDescription())),
                     bug ? e : null);
                 observer.onError(status.asRuntimeException());
               }

@@ -5,6 +5,7 @@ import dev.ashlar.http.HttpServer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.access.AuditLog;
+import dev.ashlar.protocol.internal.text.SafeText;
 import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.auth.Payload;
 import dev.ashlar.s3.auth.Signature;
@@ -127,10 +128,7 @@ final class RequestHandler implements HttpServer.Handler {
       LOG.error("{} failed", operation, cause);
     } else if (cause != null
         && (failure.error().status() >= 500 || failure.error() == S3Error.DATA_LOST)) {
-      LOG.warn(
-          "{} failed: {}",
-          operation,
-          String.valueOf(cause.getMessage()).replaceAll("\\p{Cc}", "?"));
+      LOG.warn("{} failed: {}", operation, SafeText.of(String.valueOf(cause.getMessage())));
     }
   }
 }

@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.text.SafeText;
 import dev.ashlar.protocol.security.Credentials;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -49,7 +50,7 @@ final class ClientRegistration implements AutoCloseable {
     catalog = attacher.catalog();
     this.inode = inode;
     endpoint = attacher.endpoint();
-    String process = oneLine(attacher.process());
+    String process = SafeText.of(attacher.process());
     token = new WriterToken(catalog.newToken(), endpoint.detail(), process).toString();
     Credentials credentials = catalog.fs.credentials();
     long range =
@@ -62,14 +63,10 @@ final class ClientRegistration implements AutoCloseable {
     posix = new PosixFileSystem(catalog.fs);
   }
 
-  private static String oneLine(String text) {
-    return text.replaceAll("\\p{Cntrl}", "?");
-  }
-
   /** Adds a client for the next {@link #publish}, and returns the action that removes it. */
   Runnable add(String address) {
     Instant now = Instant.ofEpochMilli(catalog.world.wallMs()).truncatedTo(ChronoUnit.SECONDS);
-    String line = now + " " + oneLine(address);
+    String line = now + " " + SafeText.of(address);
     clients.add(line);
     return () -> clients.remove(line);
   }

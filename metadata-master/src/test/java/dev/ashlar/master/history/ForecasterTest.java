@@ -287,7 +287,7 @@ class ForecasterTest {
     CapacityForecast ssds = Forecaster.forecast(days, true, 1);
     assertEquals(new CapacityForecast(true, State.GROWING, 2L << 30, 11, 30), ssds);
     assertEquals(
-        "The SSDs will be 80% full in about 11 days, at the present growth of 2.0 GiB a day",
+        "The SSDs will be 80% full in about 11 days, at the present growth of 2.00 GiB a day",
         Forecaster.warning(ssds, false).orElseThrow().message());
   }
 }

@@ -346,7 +346,8 @@ class PendingUsageTest {
     accepted(put(upload("1"), "p1", 128));
     String text = w.tables(SpaceHolders::describe);
     assertTrue(
-        text.contains("1.0 MiB are in open files") && text.contains("2.0 MiB are in unfinished S3"),
+        text.contains("1.00 MiB are in open files")
+            && text.contains("2.00 MiB are in unfinished S3"),
         text);
     assertFalse(text.contains("snapshots"), text);
   }
@@ -412,9 +413,9 @@ class PendingUsageTest {
     accepted(put(volumes, "vm@monday", 192));
     String text = w.tables(SpaceHolders::describe);
     assertTrue(
-        text.contains("1.0 MiB are in files")
-            && text.contains("2.0 MiB are in volumes")
-            && text.contains("3.0 MiB are in snapshots of volumes"),
+        text.contains("1.00 MiB are in files")
+            && text.contains("2.00 MiB are in volumes")
+            && text.contains("3.00 MiB are in snapshots of volumes"),
         text);
   }
 }

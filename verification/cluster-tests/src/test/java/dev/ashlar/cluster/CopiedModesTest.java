@@ -4,7 +4,7 @@ import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.cli.posix.Libc;
+import dev.ashlar.cli.posix.PathCalls;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.files.AshlarFiles;
@@ -167,7 +167,7 @@ class CopiedModesTest {
   @Test
   void copyWithoutTheAclDoesNotGiveItsMaskToTheGroup() throws IOException {
     fs.setxattr(file("/shared", 0600), Acl.ACCESS, ONE_FRIEND, false, false);
-    boolean hasAcls = Libc.changeXattr(local("shared", 0600), Acl.ACCESS, ONE_FRIEND);
+    boolean hasAcls = PathCalls.changeXattr(local("shared", 0600), Acl.ACCESS, ONE_FRIEND);
     local("program", 04755);
     run("get -r $T/shared $L/got");
     run("put -r $L/shared $L/program $T/.");

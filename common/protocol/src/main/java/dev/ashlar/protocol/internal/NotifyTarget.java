@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.internal;
 
+import dev.ashlar.protocol.internal.text.SafeText;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.util.Locale;
@@ -83,7 +84,7 @@ public record NotifyTarget(long id, Kind kind, String address, @Nullable TargetO
 
   /** Says what the address must be, or returns an empty string if it is valid. */
   public String fault() {
-    if (address.length() > MAX_ADDRESS || address.chars().anyMatch(Character::isISOControl)) {
+    if (address.length() > MAX_ADDRESS || SafeText.hasControls(address)) {
       return "must have at most " + MAX_ADDRESS + " characters, and no control characters";
     }
     return switch (kind) {

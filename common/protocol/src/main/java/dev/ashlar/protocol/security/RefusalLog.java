@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.security;
 
 import dev.ashlar.protocol.internal.bounded.RateLimitedLog;
+import dev.ashlar.protocol.internal.text.SafeText;
 import org.slf4j.LoggerFactory;
 
 /** Logs the failed authentications of one port at a bounded rate. Thread-safe. */
@@ -14,7 +15,7 @@ public final class RefusalLog {
   }
 
   public void refused(String address, String reason) {
-    String text = reason.replaceAll("\\p{Cntrl}", "?"); // may quote an untrusted certificate
+    String text = SafeText.of(reason); // may quote an untrusted certificate
     log.warn(server + " refused the connection from " + address + ": " + text);
   }
 }

@@ -6,13 +6,26 @@ import java.util.Locale;
 
 /** Formats sizes for the messages of servers. */
 public final class ByteSize {
+  private static final String UNITS = "KMGTPE";
+
   private ByteSize() {}
 
-  /** In tenths of a MiB, GiB or TiB. */
+  /** Rounds to about three digits: 0 B, 1023 B, 1.00 KiB, 12.0 MiB. */
   public static String of(long bytes) {
-    int unit = bytes >= 1L << 40 ? 2 : bytes >= 1L << 30 ? 1 : 0;
-    double value = bytes / (double) (1L << (20 + 10 * unit));
-    return String.format(Locale.ROOT, "%.1f %ciB", value, "MGT".charAt(unit));
+    if (bytes < 1024) {
+      return bytes + " B";
+    }
+    double value = bytes;
+    int unit = -1;
+    while (value >= 1023.95 && unit < UNITS.length() - 1) {
+      value /= 1024;
+      unit++;
+    }
+    return String.format(
+        Locale.ROOT,
+        value < 9.995 ? "%.2f %ciB" : value < 99.95 ? "%.1f %ciB" : "%.0f %ciB",
+        value,
+        UNITS.charAt(unit));
   }
 
   /** The size of a drive as it is sold: in decimal units, with up to three digits. */

@@ -23,6 +23,11 @@ public final class SafeText {
     return shown.toString();
   }
 
+  /** Whether {@link #of} would replace a character. */
+  public static boolean hasControls(String text) {
+    return text.chars().anyMatch(Character::isISOControl);
+  }
+
   /** Whether the character could start a line, command a terminal or reorder the text. */
   public static boolean isUnprintable(int c) {
     return switch (Character.getType(c)) {

@@ -2,18 +2,15 @@ package dev.ashlar.cli.posix;
 
 import static dev.ashlar.linux.Libc.describe;
 import static dev.ashlar.linux.Libc.getXattr;
-import static dev.ashlar.linux.Libc.ioctl;
 import static dev.ashlar.linux.Libc.listXattrs;
 import static dev.ashlar.linux.Libc.removeXattr;
 import static dev.ashlar.linux.Libc.setXattr;
 import static dev.ashlar.linux.Libc.times;
-import static java.lang.foreign.ValueLayout.JAVA_CHAR;
 
 import dev.ashlar.linux.Errno;
+import dev.ashlar.linux.Libc;
 import dev.ashlar.protocol.FileNames;
 import java.io.IOException;
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.Path;
@@ -22,17 +19,16 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The operations of the file commands that need the C library, on names of any encoding. */
-public final class Libc {
+/** Calls {@link Libc} with paths of any encoding, and reports its errors as the JDK does. */
+public final class PathCalls {
   private static final long UTIME_NOW = (1L << 30) - 1;
-  private static final long TIOCGWINSZ = 0x5413;
 
-  private Libc() {}
+  private PathCalls() {}
 
   /** Creates a symbolic link without normalizing its target, as {@link Path} would. */
   public static void symlink(String target, Path link) throws IOException {
     try {
-      dev.ashlar.linux.Libc.symlink(FileNames.toBytes(target), bytes(link));
+      Libc.symlink(FileNames.toBytes(target), bytes(link));
     } catch (Errno e) {
       throw failure(link, e);
     }
@@ -106,26 +102,6 @@ public final class Libc {
 
   private static IOException failure(Path file, Errno e) {
     return new FileSystemException(file.toString(), null, describe(e));
-  }
-
-  /** The width of the terminal behind a file descriptor, or 0 if unknown. */
-  public static int terminalColumns(int fd) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment winsize = arena.allocate(JAVA_CHAR, 4); // rows, columns, pixel sizes
-      ioctl(fd, TIOCGWINSZ, winsize);
-      return winsize.getAtIndex(JAVA_CHAR, 1);
-    } catch (Errno e) {
-      return 0;
-    }
-  }
-
-  public static boolean isTerminal(int fd) {
-    try (Arena arena = Arena.ofConfined()) {
-      ioctl(fd, TIOCGWINSZ, arena.allocate(JAVA_CHAR, 4));
-      return true;
-    } catch (Errno e) {
-      return false;
-    }
   }
 
   private static byte[] bytes(Path path) {
