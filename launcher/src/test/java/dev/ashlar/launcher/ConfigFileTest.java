@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.host.server.ChunkServerCommand;
@@ -18,6 +17,7 @@ import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -103,15 +103,16 @@ class ConfigFileTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE", "ISO-8859-1"})
-  void readsOtherEncodings(Charset encoding) throws IOException {
+  void readsOnlyUtf8(Charset encoding) throws IOException {
     String text = ("# Büro|" + SERVER).replace("|", "\r\n");
     String clean = check(0, "chunk-server", SERVER);
-    assertEquals(clean, check(0, "chunk-server", text.getBytes(encoding)));
-    if (encoding.name().startsWith("UTF")) {
-      assertEquals(clean, check(0, "chunk-server", ("\uFEFF" + text).getBytes(encoding)));
-    } else {
-      assertTrue(
-          check(2, "chunk-server", (text + "disk=/büro").getBytes(encoding)).contains("UTF-8"));
+    for (String mark : List.of("", "\uFEFF")) {
+      byte[] content = (mark + text).getBytes(encoding);
+      if (encoding.name().equals("UTF-8")) {
+        assertEquals(clean, check(0, "chunk-server", content));
+      } else {
+        assertTrue(check(2, "chunk-server", content).contains("save it with the encoding UTF-8"));
+      }
     }
   }
 
@@ -133,24 +134,6 @@ class ConfigFileTest {
         effective.contains("join=true|peers=a=h1:7425/h1:7420|peers=b=h2:1/h2:2"), effective);
     assertTrue(effective.contains("no-read-lease=true"), effective);
     assertArrayEquals(new String[] {"test.conf"}, dir.toFile().list());
-  }
-
-  @ParameterizedTest
-  @ValueSource(strings = {"a # ssd", "a ", "a{1...2}", "a;b"})
-  void existingDiskAtTheUnparsedPathIsReported(String name) throws IOException {
-    Path literal = dir.resolve(name);
-    DiskHome.of(literal).close();
-    assertTrue(
-        check(2, "chunk-server", SERVER + "disk=" + literal + "=1g")
-            .contains("literal name '" + literal + "'"));
-    assertTrue(
-        check(0, "chunk-server", SERVER + "disk='" + literal + "'=1g").contains(literal + "=1g"));
-  }
-
-  @Test
-  void existingMasterDirectoryAtTheUnparsedPathIsReported() throws IOException {
-    Path literal = Files.createDirectory(dir.resolve("m # nvme"));
-    assertTrue(check(2, "master", MASTER + "dir=" + literal).contains("literal name"));
   }
 
   @Test

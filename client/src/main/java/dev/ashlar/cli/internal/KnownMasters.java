@@ -75,7 +75,7 @@ public final class KnownMasters {
       try {
         Path file = directory.resolve(HostDefaults.FILE);
         if (Files.isReadable(file)) {
-          ClientFile settings = new ClientFile(file, terminal::variable, _ -> {});
+          ClientFile settings = new ClientFile(file, terminal::variable);
           return files(directory, settings.masters(), terminal::variable);
         }
       } catch (IOException | UsageException e) {

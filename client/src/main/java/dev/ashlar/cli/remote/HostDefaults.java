@@ -8,7 +8,6 @@ import dev.ashlar.cli.internal.config.ClientFile;
 import dev.ashlar.client.ClientConfig;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
@@ -20,8 +19,6 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -38,9 +35,6 @@ public record HostDefaults(List<String> masters, @Nullable Path credentials) {
 
   private static final int MAX_BYTES = 16 << 10;
 
-  /** A command reads the file several times, and prints each warning once. */
-  private static final Set<String> WARNED = ConcurrentHashMap.newKeySet();
-
   public static Path userDirectory(Terminal terminal) {
     String config = terminal.variable("XDG_CONFIG_HOME");
     String home = Objects.requireNonNullElse(terminal.variable("HOME"), "/nonexistent");
@@ -49,22 +43,22 @@ public record HostDefaults(List<String> masters, @Nullable Path credentials) {
 
   /** Returns the user's defaults, else those of the system, else null. */
   public static @Nullable HostDefaults load(Terminal terminal) {
-    HostDefaults own = read(userDirectory(terminal), terminal::variable, terminal.err());
-    return own != null ? own : read(SYSTEM_DIRECTORY, terminal::variable, terminal.err());
+    HostDefaults own = read(userDirectory(terminal), terminal::variable);
+    return own != null ? own : read(SYSTEM_DIRECTORY, terminal::variable);
   }
 
   public static @Nullable HostDefaults read(Path directory) {
-    return read(directory, System::getenv, System.err);
+    return read(directory, System::getenv);
   }
 
   private static @Nullable HostDefaults read(
-      Path directory, Function<String, @Nullable String> environment, PrintStream err) {
+      Path directory, Function<String, @Nullable String> environment) {
     Path file = directory.resolve(FILE);
     if (!Files.isReadable(file)) {
       return null;
     }
     try {
-      ClientFile settings = new ClientFile(file, environment, text -> warn(text, err));
+      ClientFile settings = new ClientFile(file, environment);
       List<Path> learned =
           new ArrayList<>(KnownMasters.files(directory, settings.masters(), environment));
       if (directory.equals(SYSTEM_DIRECTORY)) {
@@ -78,12 +72,6 @@ public record HostDefaults(List<String> masters, @Nullable Path credentials) {
       throw new UncheckedIOException(
           new FailedException(
               "Cannot read " + file + " (" + e.getMessage() + "): correct or remove it", e));
-    }
-  }
-
-  private static void warn(String text, PrintStream err) {
-    if (WARNED.add(text)) {
-      err.println("ashlar: warning: " + Terminal.harmless(text));
     }
   }
 

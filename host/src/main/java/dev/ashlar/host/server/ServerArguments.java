@@ -14,7 +14,6 @@ import dev.ashlar.cli.internal.config.ValueSyntax;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.cli.remote.InsecureOption;
 import dev.ashlar.host.config.DiskSyntax;
-import dev.ashlar.host.config.LiteralDirectories;
 import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.security.Credentials;
@@ -117,25 +116,11 @@ public final class ServerArguments {
 
   /** A single value, null if it is not set or empty. */
   @Nullable Setting optional(String key) throws UsageException {
-    List<Setting> items = items(key, false);
-    if (items.isEmpty()) {
-      return null;
+    Setting value = Setting.single(items(key, false));
+    if (value != null) {
+      show(key, value.text());
     }
-    Setting first = items.getFirst();
-    for (Setting other : items) {
-      if (!other.text().equals(first.text())) {
-        throw other.error(
-            "'"
-                + other.text()
-                + "' conflicts with "
-                + first.where()
-                + "="
-                + first.text()
-                + ": remove one of the lines");
-      }
-    }
-    show(key, first.text());
-    return first;
+    return value;
   }
 
   Setting required(String key) throws UsageException {
@@ -308,27 +293,13 @@ public final class ServerArguments {
 
   /** A master's required data directory. */
   Path directory(String key) throws UsageException {
-    LiteralDirectories existing = LiteralDirectories.ofMaster(lines(key));
-    Path directory;
-    try {
-      directory = paths.path(required(key));
-    } catch (UsageException e) {
-      throw existing.explain(e);
-    }
-    existing.requireAmong(List.of(directory));
+    Path directory = paths.path(required(key));
     show(key, directory.toString());
     return directory;
   }
 
   List<DiskDir> disks(String key) throws UsageException {
-    LiteralDirectories existing = LiteralDirectories.ofDisks(lines(key));
-    List<DiskDir> disks;
-    try {
-      disks = new DiskSyntax(paths.environment()).disks(items(key, true));
-    } catch (UsageException e) {
-      throw existing.explain(e);
-    }
-    existing.requireAmong(disks.stream().map(DiskDir::path).toList());
+    List<DiskDir> disks = new DiskSyntax(paths.environment()).disks(items(key, true));
     show(key, disks.stream().map(DiskSyntax::item).toList());
     return disks;
   }

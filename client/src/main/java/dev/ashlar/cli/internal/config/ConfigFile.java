@@ -3,15 +3,12 @@ package dev.ashlar.cli.internal.config;
 import dev.ashlar.cli.UsageException;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.StringReader;
-import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Properties;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -35,38 +32,12 @@ public record ConfigFile(String name, List<Entry> entries) {
    * @param key in lower case, with dashes
    * @param value as written, see {@link ValueSyntax}
    */
-  public record Entry(String where, String key, String value) {
-    /** The value as a Java property, which is how earlier releases read it. Empty if invalid. */
-    public String asProperty() {
-      Properties properties = new Properties();
-      try {
-        properties.load(new StringReader("key=" + value.replace("\n", "")));
-      } catch (IOException | IllegalArgumentException e) {
-        return ""; // no release accepted this line
-      }
-      return properties.getProperty("key", "");
-    }
-  }
-
-  /** Gets the message about a line with an unknown key, which is skipped unless this throws. */
-  interface UnknownKeys {
-    void report(String message) throws UsageException;
-  }
+  public record Entry(String where, String key, String value) {}
 
   /**
    * @param keys all that are allowed
    */
   public static ConfigFile read(Path file, Set<String> keys) throws IOException, UsageException {
-    return read(
-        file,
-        keys,
-        message -> {
-          throw new UsageException(message);
-        });
-  }
-
-  static ConfigFile read(Path file, Set<String> keys, UnknownKeys unknown)
-      throws IOException, UsageException {
     List<String> lines = decode(file).lines().toList();
     List<Entry> entries = new ArrayList<>();
     int next = 0;
@@ -84,13 +55,12 @@ public record ConfigFile(String name, List<Entry> entries) {
       String written = assignment.matches() ? assignment.group(1) : "";
       String key = written.toLowerCase(Locale.ROOT).replace('_', '-');
       if (!keys.contains(key)) {
-        unknown.report(
+        throw new UsageException(
             location
                 + "unknown key '"
                 + written.substring(0, Math.min(40, written.length()))
                 + "': write KEY=VALUE, with one of "
                 + String.join(", ", keys));
-        continue;
       }
       entries.add(new Entry(location + key, key, assignment.group(2)));
     }
@@ -110,7 +80,6 @@ public record ConfigFile(String name, List<Entry> entries) {
     return (line.length() - end) % 2 == 1;
   }
 
-  /** Undecodable bytes become U+FFFD: harmless in a comment, an error in a value. */
   private static String decode(Path file) throws IOException, UsageException {
     if (Files.isDirectory(file)) {
       throw new UsageException(file + " is a directory, not a configuration file");
@@ -122,19 +91,10 @@ public record ConfigFile(String name, List<Entry> entries) {
     if (bytes.length > MAX_BYTES) {
       throw new UsageException(file + " is larger than 1 MiB, the limit for a configuration file");
     }
-    return new String(bytes, charset(bytes)).replace("\uFEFF", "");
-  }
-
-  /** By the byte order mark, or by the zero byte of a first ASCII character. */
-  private static Charset charset(byte[] bytes) {
-    if (bytes.length < 2) {
-      return StandardCharsets.UTF_8;
+    String text = new String(bytes, StandardCharsets.UTF_8);
+    if (text.contains("\uFFFD") || text.contains("\0")) {
+      throw new UsageException(file + " is not UTF-8 text: save it with the encoding UTF-8");
     }
-    if (bytes[0] == (byte) 0xFE || bytes[0] == 0) {
-      return StandardCharsets.UTF_16BE;
-    }
-    return bytes[0] == (byte) 0xFF || bytes[1] == 0
-        ? StandardCharsets.UTF_16LE
-        : StandardCharsets.UTF_8;
+    return text.replace("\uFEFF", "");
   }
 }

@@ -4,6 +4,7 @@ import dev.ashlar.cli.UsageException;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One value or list item of a configuration, with the place that it came from.
@@ -49,5 +50,26 @@ public record Setting(String where, String text, Source source) {
     } catch (IllegalArgumentException e) {
       throw new UsageException(where + ": " + e.getMessage(), e);
     }
+  }
+
+  /** The value of a key that can have only one, or null for none. */
+  public static @Nullable Setting single(List<Setting> items) throws UsageException {
+    if (items.isEmpty()) {
+      return null;
+    }
+    Setting first = items.getFirst();
+    for (Setting other : items) {
+      if (!other.text().equals(first.text())) {
+        throw other.error(
+            "'"
+                + other.text()
+                + "' conflicts with "
+                + first.where()
+                + "="
+                + first.text()
+                + ": remove one of the lines");
+      }
+    }
+    return first;
   }
 }

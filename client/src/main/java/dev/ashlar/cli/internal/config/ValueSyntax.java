@@ -46,9 +46,6 @@ public final class ValueSyntax {
     List<Setting> items = new ArrayList<>();
     while (syntax.position < syntax.text.length()) {
       Setting item = syntax.item();
-      if (item.text().indexOf('\uFFFD') >= 0) {
-        throw item.error("the value is not valid UTF-8: save the file as UTF-8");
-      }
       if (!item.text().isEmpty()) {
         items.add(item);
       }
