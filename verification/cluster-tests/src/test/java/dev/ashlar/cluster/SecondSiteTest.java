@@ -85,7 +85,7 @@ class SecondSiteTest {
         URI.create("http://127.0.0.1:" + port + "/metrics").toURL().openStream()) {
       assertTrue(
           new String(metrics.readAllBytes(), StandardCharsets.UTF_8)
-              .contains("ashlar_replication_lag_seconds{"));
+              .contains("ashlar_replication_snapshot_timestamp_seconds{"));
     }
     Await.until(
         "the source lists the job",

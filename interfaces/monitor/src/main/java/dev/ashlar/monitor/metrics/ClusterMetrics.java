@@ -99,7 +99,6 @@ public final class ClusterMetrics {
     Map<String, Long> counts =
         job.progress().stream()
             .collect(Collectors.toMap(JobStatus.Count::name, JobStatus.Count::value, Math::max));
-    of.gauges("job_progress", "Deprecated. All counts of a background job.", "count", counts);
     counts.forEach((name, value) -> {
       if (name.matches("[a-z]+_(done|defragmented)")) {
         of.counter("job_" + name, "The work that a background job has done.", Math.max(0, value));
@@ -276,11 +275,6 @@ public final class ClusterMetrics {
         "scrub_completed_timestamp_seconds",
         "When the last complete pass ended; NaN before the first.",
         pass.completedMs() == 0 ? Double.NaN : pass.completedMs() / 1e3);
-    long ageMs = Math.max(0, System.currentTimeMillis() - pass.completedMs());
-    out.gauge(
-        "scrub_age_seconds",
-        "Deprecated. Time since the last complete pass; NaN before the first.",
-        pass.completedMs() == 0 ? Double.NaN : ageMs / 1e3);
   }
 
   private Samples disk(long id, String server, String path) {

@@ -80,10 +80,6 @@ public final class LocalMetrics {
         "replication_snapshot_timestamp_seconds",
         "When the newest snapshot that the copy has was taken.",
         copiedMs / 1e3);
-    out.gauge(
-        "replication_lag_seconds",
-        "Deprecated. The age of the newest snapshot that the copy has.",
-        Math.max(0, System.currentTimeMillis() - copiedMs) / 1e3);
     out.counter("replication_sent_bytes", "Data sent to the copy.", sentBytes);
     out.counter("replication_failures", "Rounds that failed.", failures);
   }

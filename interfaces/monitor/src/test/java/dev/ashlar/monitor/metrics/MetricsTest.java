@@ -153,15 +153,9 @@ class MetricsTest {
   }
 
   @Test
-  void replicationLagCountsFromTheCopiedSnapshot() {
+  void replicationReportsTheCopiedSnapshot() {
     long copiedMs = System.currentTimeMillis() - 3_600_000;
     metrics.add(out -> LocalMetrics.replication(out.with("source", "/a"), copiedMs, 5, 1));
-    assertTrue(
-        Double.parseDouble(
-                scrape("ashlar_replication_lag_seconds{source=\"/a\"}")
-                    .getFirst()
-                    .replaceFirst(".* ", ""))
-            >= 3600);
     assertEquals(
         List.of("ashlar_replication_snapshot_timestamp_seconds{source=\"/a\"} " + copiedMs / 1e3),
         scrape("ashlar_replication_snapshot"));
