@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Writes a cluster directory with one version of Ashlar, kills the cluster and zips the directory.
 # Add a fixture for each feature level; never regenerate that of a released version.
-# Usage, after compiling the tests: make-fixture.sh ASHLAR-COMMAND JAR-DIRECTORY FEATURE-LEVEL|4-mount|4-snapshots|4-s3|5-s3
+# Usage, after compiling the tests: make-fixture.sh ASHLAR-COMMAND JAR-DIRECTORY FEATURE-LEVEL|4-mount|4-snapshots|4-s3|5-s3|6-volumes|6-masters
 # For 4-s3 and 5-s3, the directory must also have the jars of the AWS SDK.
 set -euo pipefail
 ashlar=$1 jars=$2 level=$3 port=${PORT:-7420}
@@ -9,7 +9,9 @@ here=$(cd "$(dirname "$0")" && pwd)
 dir=$(mktemp -d /tmp/ashlar-fixture.XXXXXX)
 trap '"$ashlar" down --dir "$dir"; rm -rf "$dir"' EXIT
 
-up() { "$ashlar" up --dir "$dir" --port "$port" --masters 1 --servers 3 --policy rs-2-1 --detach "$@"; }
+masters=1 extra=()
+if [ "$level" = 6-masters ]; then masters=3 extra=(-C "$dir" backup); fi
+up() { "$ashlar" up --dir "$dir" --port "$port" --masters $masters --servers 3 --policy rs-2-1 --detach "$@"; }
 run() {
   "${JAVA_HOME:+$JAVA_HOME/bin/}java" -cp "$here/../../../../target/test-classes:$jars/*" \
     "dev.ashlar.cluster.$1" "127.0.0.1:$port" "${@:2}"
@@ -31,9 +33,16 @@ elif [ "$level" = 4-s3 ]; then
   run FixtureObjects
 elif [ "$level" = 5-s3 ]; then
   run FixtureVersions
+elif [ "$level" = 6-volumes ]; then
+  run FixtureVolumes family
+  run FixtureVolumes large
+  "$ashlar" replicate --volume vm --as copy --to "127.0.0.1:$port" --cluster "127.0.0.1:$port"
+elif [ "$level" = 6-masters ]; then
+  run FixtureFiles write 6
+  "$ashlar" metadata backup "$dir/backup" --cluster "127.0.0.1:$port"
 else
   run FixtureFiles write "$level"
   if [ "$level" -ge 3 ]; then run FixtureJournal; fi
 fi
 for file in "$dir"/pids/*; do kill -9 "$(cat "$file")"; done
-"${JAVA_HOME:+$JAVA_HOME/bin/}jar" --create --no-manifest --file "$here/level-$level.zip" -C "$dir" masters -C "$dir" servers
+"${JAVA_HOME:+$JAVA_HOME/bin/}jar" --create --no-manifest --file "$here/level-$level.zip" -C "$dir" masters -C "$dir" servers "${extra[@]}"

@@ -44,12 +44,14 @@ final class PeerWatch {
       return PeerDiscovery.INTERVAL; // a standby
     }
     List<Peer> answered = discovery.round(metadata.topology().cluster().cluster(), others);
+    if (node.replicator().isLeader()) { // also before it serves: a migration waits for the others
+      answered.stream().filter(peer -> !others.contains(peer)).forEach(this::register);
+    }
     Leader leader = node.leadership().leader();
     List<String> running = new ArrayList<>();
     if (leader != null) {
       running.addAll(node.replicator().reachable());
       running.add(name);
-      answered.stream().filter(peer -> !others.contains(peer)).forEach(this::register);
       if (!leader.equals(lastLeader)) {
         leader.health().register(_ -> discovery.healthReasons());
       }

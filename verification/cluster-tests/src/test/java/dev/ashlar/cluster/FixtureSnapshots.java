@@ -106,7 +106,6 @@ final class FixtureSnapshots {
   static void verify(AshlarFileSystem fs) throws IOException {
     assertEquals(new TreeReply.Totals(0, 0, 0, 2), fs.quotas().list().getFirst().used());
     assertEquals(7, fs.snapshots().schedules().getFirst().keep());
-    assertEquals(1, fs.admin().protection().pins().size());
     receive(fs, "full.stream", tree(fs, "/copy"));
     receive(fs, "changes.stream", tree(fs, "/copy"));
     for (String top : List.of("tree", "copy")) {

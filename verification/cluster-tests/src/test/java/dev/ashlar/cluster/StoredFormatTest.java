@@ -4,16 +4,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.DiskBackups;
-import dev.ashlar.linux.BootId;
 import dev.ashlar.master.backup.BackupFile;
 import dev.ashlar.protocol.FeatureLevel;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.UUID;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -43,7 +38,7 @@ final class StoredFormatTest {
   }
 
   private void openUpgradeAndRead(int level, boolean rebooted) throws Exception {
-    unpack("level-" + level, rebooted);
+    StoredCluster.unpack("level-" + level, dir, rebooted);
     try (InProcessCluster cluster = storedCluster();
         AshlarFileSystem fs = cluster.connect()) {
       cluster.startMaster(1); // it cannot recover the journal before the servers run
@@ -71,7 +66,7 @@ final class StoredFormatTest {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void opensTheStateOfADeadMount(boolean rebooted) throws Exception {
-    unpack("level-4-mount", rebooted);
+    StoredCluster.unpack("level-4-mount", dir, rebooted);
     try (InProcessCluster cluster = storedCluster();
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();
@@ -83,7 +78,7 @@ final class StoredFormatTest {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void opensSnapshotsStreamsAndBackupsOnTheDisks(boolean rebooted) throws Exception {
-    unpack("level-4-snapshots", rebooted);
+    StoredCluster.unpack("level-4-snapshots", dir, rebooted);
     try (InProcessCluster cluster = storedCluster();
         AshlarFileSystem fs = cluster.connect()) {
       // Once a master runs, its archive replaces the stored backup.
@@ -96,6 +91,7 @@ final class StoredFormatTest {
           _ -> {});
       assertEquals(4, BackupFile.verify(dir.resolve("backup")).featureLevel());
       cluster.start();
+      assertEquals(1, fs.admin().protection().pins().size());
       FixtureSnapshots.verify(fs);
       cluster.run("fsck", "--verify").mustSucceed();
     }
@@ -103,7 +99,7 @@ final class StoredFormatTest {
 
   @Test
   void opensStoredS3Objects() throws Exception {
-    unpack("level-4-s3", true);
+    StoredCluster.unpack("level-4-s3", dir, true);
     try (InProcessCluster cluster = storedCluster();
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();
@@ -113,7 +109,7 @@ final class StoredFormatTest {
 
   @Test
   void opensStoredVersionsLocksAndLifecycleRules() throws Exception {
-    unpack("level-5-s3", true);
+    StoredCluster.unpack("level-5-s3", dir, true);
     try (InProcessCluster cluster = storedCluster();
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();
@@ -124,23 +120,5 @@ final class StoredFormatTest {
   /** Omits the busy workload, which would add data to the fixture. */
   private InProcessCluster storedCluster() throws IOException {
     return new InProcessCluster(dir, 1, 3).empty();
-  }
-
-  private void unpack(String name, boolean rebooted) throws IOException {
-    String boot = rebooted ? new UUID(0, 0).toString() : BootId.read();
-    try (ZipInputStream zip =
-        new ZipInputStream(getClass().getResourceAsStream("/compat/" + name + ".zip"))) {
-      for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
-        Path path = dir.resolve(entry.getName());
-        if (entry.isDirectory()) {
-          Files.createDirectories(path);
-        } else {
-          Files.copy(zip, path);
-        }
-        if (path.endsWith("boot")) {
-          Files.writeString(path, Files.readString(path).replaceFirst("[-0-9a-f]{36}", boot));
-        }
-      }
-    }
   }
 }
