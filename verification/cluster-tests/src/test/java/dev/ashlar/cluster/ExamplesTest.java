@@ -1,8 +1,10 @@
 package dev.ashlar.cluster;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.examples.AwaitFile;
 import dev.ashlar.examples.Counter;
 import dev.ashlar.examples.Overwrite;
@@ -17,6 +19,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -106,10 +109,7 @@ final class ExamplesTest {
                       library.getFirst(),
                       String.join("", library.subList(1, library.size())))
                   .replace("127.0.0.1:7420", cluster.address()));
-      assertEquals(
-          0,
-          ToolProvider.getSystemJavaCompiler()
-              .run(null, null, null, "-proc:none", "-cp", CLASS_PATH, source.toString()));
+      compile(source);
       String launcher = NestedLauncher.class.getName().replace('.', '/') + ".class";
       Path alone = dir.resolve("launcher").resolve(launcher);
       Files.createDirectories(alone.getParent());
@@ -173,5 +173,56 @@ final class ExamplesTest {
     assertTrue(process.waitFor(2, TimeUnit.MINUTES));
     assertEquals(0, process.exitValue(), process.errorReader().readAllAsString());
     return process.inputReader().readAllAsString().strip();
+  }
+
+  /** The examples after the first use variables, which stand for the reader's own. */
+  @Test
+  void examplesWithInodesRun() throws Exception {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty()) {
+      cluster.start();
+      List<String> blocks = javaBlocks("JAVA-INODES.md");
+      Path source =
+          Files.writeString(
+              dir.resolve("Inodes.java"),
+              """
+              import module java.base;
+              import dev.ashlar.client.*;
+              import dev.ashlar.client.FileReader;
+              import dev.ashlar.client.FileWriter;
+              import dev.ashlar.protocol.message.*;
+              public class Inodes implements Callable<Void> {
+                public Void call() throws Exception {
+                  %s
+                  try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of("127.0.0.1:7420"))) {
+                    long bucket = fs.mkdirs("/projects", 0755).inode();
+                    fs.mknod(fs.mkdirs("/db", 0755).inode(), "data", 0644, "");
+                    Attr previous = fs.mknod(fs.mkdirs("/projects/2026/12", 0755).inode(), "report", 0644, "");
+                    ByteBuffer bytes = StandardCharsets.UTF_8.encode("report");
+                    ByteBuffer page = ByteBuffer.allocate(4096);
+                    byte[] digest = new byte[32];
+                    %s
+                  }
+                  return null;
+                }
+              }
+              """
+                  .formatted(blocks.getFirst(), String.join("", blocks.subList(1, blocks.size())))
+                  .replace("127.0.0.1:7420", cluster.address()));
+      compile(source);
+      try (URLClassLoader loader = new URLClassLoader(new URL[] {dir.toUri().toURL()})) {
+        var _ = ((Callable<?>) loader.loadClass("Inodes").getConstructor().newInstance()).call();
+      }
+      try (AshlarFileSystem fs = cluster.connect()) {
+        FixtureFiles.expect(
+            fs, "projects/.snapshots/monday/2026/12/report", "report".getBytes(UTF_8));
+      }
+    }
+  }
+
+  private static void compile(Path source) {
+    assertEquals(
+        0,
+        ToolProvider.getSystemJavaCompiler()
+            .run(null, null, null, "-proc:none", "-cp", CLASS_PATH, source.toString()));
   }
 }
