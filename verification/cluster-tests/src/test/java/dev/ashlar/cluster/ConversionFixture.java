@@ -1,7 +1,6 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -16,13 +15,13 @@ import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.internal.files.LogHead;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.TreeMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
@@ -30,26 +29,19 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.IntBinaryOperator;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Converts volumes that release 0.6.0 has written, with a job that is killed again and again.
+ * Converts the stored volumes of log format 1, with a job that is killed again and again.
  *
- * <p>{@code vm} has a writer of this release, a clone, and the replicated {@code copy}. A gateway
- * of 0.6.0 writes {@code held}. {@code large} has enough data to make a second copy visible.
+ * <p>{@code vm} has a writer, a clone, and the replicated {@code copy}. {@code large} has enough
+ * data to make a second copy visible.
  */
 abstract class ConversionFixture extends StoreFixture {
-  private static final String RELEASE = "0.6.0";
-  private static final int BLOCKS = 1_024;
-  private static final int SAMPLE_BLOCKS = 64;
+  private static final int BLOCKS = FixtureVolumes.BLOCKS;
   private static final int MAX_KILLS = 1_000;
-  private static final String REFUSAL = "use a newer Ashlar";
-
-  @TempDir static Path dir;
 
   private final Random random = Seed.random();
-  private final VolumeScript script = new VolumeScript(random);
-  private final Map<String, int[]> states = script.states;
+  private final Map<String, int[]> states = new TreeMap<>();
 
   /** Guards the writer and the reference of its volume. */
   private final Object writing = new Object();
@@ -62,54 +54,12 @@ abstract class ConversionFixture extends StoreFixture {
   private DoomedClient doomed;
   private long peakBytes;
 
-  /** The size of the volume {@code large}. */
-  abstract int largeMib();
-
   @Override
   void configure() throws IOException {
-    String classPath = Releases.withTestClasses(RELEASE);
-    cluster.empty();
-    Process master = Releases.start(RELEASE, dir.resolve("master.log"), cluster.masterArguments());
-    try (AshlarFileSystem old = cluster.connect()) {
-      for (int server = 1; server <= 3; server++) {
-        cluster.startServer(server);
-      }
-      Path file = writeHistory().save(dir.resolve("script"));
-      InProcessCluster.await("the old master", () -> !old.admin().status().groups().isEmpty());
-      Releases.java(classPath, VolumeScript.class.getName(), cluster.address(), file.toString())
-          .mustSucceed();
-      released(replication()).mustSucceed();
-      states.put("copy", states.get("vm").clone());
-    } finally {
-      master.descendants().forEach(ProcessHandle::destroyForcibly);
-      master.destroyForcibly().onExit().join();
-    }
-  }
-
-  private VolumeScript writeHistory() {
-    script.createFilled("vm", BLOCKS);
-    churnAndSnapshot("vm@s1", "vm@s2", "vm@s3");
-    script.lock("vm@s2");
-    script.cloneSnapshot("vm@s3", "clone");
-    churnAndSnapshot("clone@c1", "clone@c2");
-    script.rollback("vm@s2");
-    churnAndSnapshot("vm@s4");
-    script.createFilled("held", BLOCKS);
-    churnAndSnapshot("held@h1");
-    script.createFilled("large", largeMib() << 8);
-    for (String snapshot : List.of("large@l1", "large@l2")) {
-      script.churn("large", largeMib(), SAMPLE_BLOCKS);
-      script.snapshot(snapshot);
-    }
-    List.of("vm", "clone", "held", "large").forEach(volume -> script.churn(volume, 20, 8));
-    return script;
-  }
-
-  private void churnAndSnapshot(String... snapshots) {
-    for (String snapshot : snapshots) {
-      script.churn(VolumeScript.volumeOf(snapshot), 40, 8);
-      script.snapshot(snapshot);
-    }
+    StoredCluster.unpack("level-6-volumes", cluster.empty().dir(), true);
+    states.putAll(FixtureVolumes.family().states);
+    states.putAll(FixtureVolumes.large().states);
+    states.put("copy", states.get("vm").clone());
   }
 
   private String[] replication() {
@@ -119,10 +69,6 @@ abstract class ConversionFixture extends StoreFixture {
   private String[] inCluster(String... arguments) {
     return Stream.concat(Stream.of(arguments), Stream.of("--cluster=" + cluster.address()))
         .toArray(String[]::new);
-  }
-
-  private Shell.Result released(String... arguments) {
-    return Releases.java(Releases.jars(RELEASE), Releases.MAIN, inCluster(arguments));
   }
 
   @Override
@@ -135,26 +81,18 @@ abstract class ConversionFixture extends StoreFixture {
    *     of snapshots that it has converted, to that number for the next job
    */
   void convert(IntBinaryOperator nextKill) throws Exception {
-    ReleasedGateway gateway = own(new ReleasedGateway(RELEASE, cluster.address(), dir));
-    assertEquals(6, fs.featureLevel());
-    ReleasedGateway.Connection oldWriter = own(gateway.open("held"));
-    ReleasedGateway.Connection oldReader = own(gateway.open("vm@s1"));
-    writeHeld(oldWriter);
+    assertTrue(unconverted().containsAll(List.of("vm@s1", "clone@c1", "large@l1")));
+    volumes.lock(name("vm@s2"), Duration.ofHours(1));
     long before = usedBytes();
-    var _ = run("upgrade");
 
     writer = own(volumes.attach(name("vm"), MEMORY));
     try (ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor()) {
       Future<?> writes = thread.scheduleWithFixedDelay(this::write, 0, 200, TimeUnit.MILLISECONDS);
-      killUntilConverted(nextKill, gateway, oldWriter);
+      killUntilConverted(nextKill);
       if (!writes.cancel(false)) {
         writes.get();
       }
     }
-    assertEquals(List.of("held@h1"), unconverted());
-    writeHeld(oldWriter);
-    var _ = tryReading(oldReader, "vm@s1");
-    oldWriter.close();
     absorbAll();
     assertEquals(List.of(), unconverted());
     peakBytes = Math.max(peakBytes, usedBytes());
@@ -165,12 +103,9 @@ abstract class ConversionFixture extends StoreFixture {
       verifyRange(state.getKey(), 0, state.getValue().length);
     }
     assertThrows(AshlarException.class, () -> volumes.remove(name("vm@s2")));
-    assertRefusals(gateway);
   }
 
-  private void killUntilConverted(
-      IntBinaryOperator nextKill, ReleasedGateway gateway, ReleasedGateway.Connection oldWriter)
-      throws Exception {
+  private void killUntilConverted(IntBinaryOperator nextKill) throws Exception {
     int fatalCommand = 1;
     for (int kills = 0; !isConverted(); kills++) {
       List<String> waiting = unconverted();
@@ -178,8 +113,7 @@ abstract class ConversionFixture extends StoreFixture {
       runJob(fatalCommand, kills % 4 != 0);
       List<String> left = unconverted();
       List<String> converted = waiting.stream().filter(each -> !left.contains(each)).toList();
-      verifyAll(gateway);
-      writeHeld(oldWriter);
+      verifyAll();
       if (converted.stream().anyMatch(each -> each.startsWith("vm@s"))) {
         replicate();
       }
@@ -216,9 +150,9 @@ abstract class ConversionFixture extends StoreFixture {
         .toList();
   }
 
-  /** Whether all volumes but {@code held} and their snapshots have their data in stores. */
+  /** Whether all volumes and their snapshots have their data in stores. */
   private boolean isConverted() throws AshlarException {
-    if (!unconverted().stream().allMatch(snapshot -> snapshot.startsWith("held@"))) {
+    if (!unconverted().isEmpty()) {
       return false;
     }
     for (String volume : List.of("vm", "clone", "copy", "large")) {
@@ -273,24 +207,11 @@ abstract class ConversionFixture extends StoreFixture {
     return CommandRun.of(Map.of(), new byte[0], inCluster(arguments)).asText().mustSucceed().out();
   }
 
-  private void writeHeld(ReleasedGateway.Connection oldWriter) throws IOException {
-    int block = random.nextInt(BLOCKS);
-    int tag = ++states.get("held")[block];
-    oldWriter.client().write((long) block * BLOCK, VolumeScript.blocks(block, 1, tag));
-    assertTrue(tryReading(oldWriter, "held"), "The old gateway cannot read its volume");
-  }
-
-  /** Reads a sample of the large volume, all of the others, and one snapshot as 0.6.0 does. */
-  private void verifyAll(ReleasedGateway gateway) throws IOException {
+  /** Reads a sample of the large volume, and all of the others. */
+  private void verifyAll() throws IOException {
     for (Map.Entry<String, int[]> state : states.entrySet()) {
       int blocks = state.getValue().length;
       verifyRange(state.getKey(), random.nextInt(blocks - BLOCKS + 1), BLOCKS);
-    }
-    String snapshot = "vm@s" + (2 + random.nextInt(3));
-    try (ReleasedGateway.Connection connection = gateway.open(snapshot)) {
-      var _ = tryReading(connection, snapshot);
-    } catch (IOException e) {
-      assertRefusal(String.valueOf(e.getMessage()));
     }
   }
 
@@ -304,35 +225,5 @@ abstract class ConversionFixture extends StoreFixture {
         }
       }
     }
-  }
-
-  /** Returns whether the gateway has answered. Wrong data fails the test. */
-  private boolean tryReading(ReleasedGateway.Connection connection, String state) {
-    ByteBuffer data = ByteBuffer.allocate(BLOCKS * BLOCK);
-    try {
-      connection.client().read(0, data);
-    } catch (IOException _) {
-      return false;
-    }
-    verify(data, states.get(state), 0, state + " through the old gateway");
-    return true;
-  }
-
-  private void assertRefusals(ReleasedGateway gateway) {
-    for (String state : List.of("held", "clone", "clone@c1", "copy")) {
-      assertRefusal(
-          assertThrows(IOException.class, () -> gateway.open(state).close()).getMessage());
-    }
-    for (String state : List.of("vm", "vm@s2")) {
-      Path image = dir.resolve(state + ".raw");
-      Shell.Result export = released("volume", "export", state, image.toString());
-      assertEquals(1, export.exit(), export.toString());
-      assertRefusal(export.err());
-      assertFalse(Files.exists(image));
-    }
-  }
-
-  private static void assertRefusal(String message) {
-    assertTrue(message.contains(REFUSAL), message);
   }
 }

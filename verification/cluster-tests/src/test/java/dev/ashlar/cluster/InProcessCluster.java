@@ -299,6 +299,10 @@ final class InProcessCluster implements AutoCloseable {
     };
   }
 
+  Path dir() {
+    return dir;
+  }
+
   Path masterDir(int number) {
     return dir.resolve("masters/master-" + number);
   }

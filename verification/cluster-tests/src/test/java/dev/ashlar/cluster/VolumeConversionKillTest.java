@@ -3,14 +3,9 @@ package dev.ashlar.cluster;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Converts volumes of release 0.6.0, one of them with many segments, with kills at every step. */
+/** Converts volumes of log format 1, with kills at every step. */
 @Tag("slow")
 final class VolumeConversionKillTest extends ConversionFixture {
-  @Override
-  int largeMib() {
-    return 384;
-  }
-
   /** The count starts again with each snapshot, so that no job gets far beyond the last one. */
   @Test
   void conversionSurvivesAKillAtEveryStep() throws Exception {

@@ -8,8 +8,6 @@ import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -21,8 +19,8 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * A history of volumes, and the content that it leads to. {@link #main} performs it, and uses only
- * the API of release 0.6.0. Blocks have the numbers of {@link StoreFixture#write}.
+ * A history of volumes, and the content that it leads to. {@link #perform} also runs on the jars of
+ * the releases that wrote the fixtures. Blocks have the numbers of {@link StoreFixture#write}.
  */
 final class VolumeScript {
   private static final int BLOCK = 4096;
@@ -66,10 +64,6 @@ final class VolumeScript {
     lines.add("snapshot " + snapshot);
   }
 
-  void lock(String snapshot) {
-    lines.add("lock " + snapshot);
-  }
-
   void rollback(String snapshot) {
     states.put(volumeOf(snapshot), states.get(snapshot).clone());
     lines.add("rollback " + snapshot);
@@ -84,16 +78,11 @@ final class VolumeScript {
     return name.split("@", -1)[0];
   }
 
-  Path save(Path file) throws IOException {
-    return Files.write(file, lines);
-  }
-
-  /** Takes the address of the cluster and the file of a script. */
-  public static void main(String[] arguments) throws IOException {
-    try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(arguments[0]))) {
+  void perform(String cluster) throws IOException {
+    try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster))) {
       Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "script", Duration.ofMinutes(1));
       Map<String, AttachedVolume> attached = new HashMap<>();
-      for (String line : Files.readAllLines(Path.of(arguments[1]))) {
+      for (String line : lines) {
         perform(volumes, attached, line.split(" ", -1));
       }
       for (AttachedVolume volume : attached.values()) {
@@ -123,7 +112,6 @@ final class VolumeScript {
         attached.get(name.volume()).flush();
         volumes.snapshot(name);
       }
-      case "lock" -> volumes.lock(name, Duration.ofHours(1));
       case "rollback" -> {
         attached.remove(name.volume()).close();
         volumes.rollback(name);
