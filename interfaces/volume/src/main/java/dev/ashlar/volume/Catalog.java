@@ -53,7 +53,9 @@ final class Catalog {
   /** When a snapshot was received, in nanoseconds of the cluster's time. */
   static final String RECEIVED_AT = "system.volume.received-at";
 
-  /** The highest feature level of the program that has received a snapshot; absent below 7. */
+  /**
+   * Only the previous release reads this. It gives a copy no store while the attribute is absent.
+   */
   static final String RECEIVER_LEVEL = "system.volume.receiver-level";
 
   /** The size that the volume was last asked to grow to. It also alerts the other gateways. */
@@ -322,8 +324,7 @@ final class Catalog {
     long inode = get(snapshot).inode();
     if (hasStores()
         && !SnapshotIds.isFrozen(inode)
-        && find(snapshot.withoutSnapshot()).isPresent()
-        && !new ConversionDelay(this, snapshot.withoutSnapshot()).applies()) {
+        && find(snapshot.withoutSnapshot()).isPresent()) {
       var _ =
           new AbsorptionWait(volumeDirectory(), snapshot.volume())
               .until(() -> LogHead.isStub(fs.getattr(inode).size()));

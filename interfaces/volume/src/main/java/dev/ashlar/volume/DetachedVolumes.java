@@ -33,11 +33,6 @@ record DetachedVolumes(Catalog catalog, Attacher attacher, VolumeCensus census)
   }
 
   @Override
-  public boolean delaysConversion(String volume) throws AshlarException {
-    return new ConversionDelay(catalog, new VolumeName(volume, "")).applies();
-  }
-
-  @Override
   public FreeSpace space(Policy policy) throws AshlarException {
     return catalog.gauge.measure(policy);
   }

@@ -47,10 +47,7 @@ record SharedLog(Catalog catalog, long inode) {
     long cloned = snapshots == 0 ? confirmedBytes(confirm) : clonedBytes();
     long shared = Math.max(Math.max(cloned, snapshots), catalog.frozenLogBytes(inode));
     // Without stores, nothing else would ever clean what each new snapshot takes over.
-    boolean absorbs =
-        snapshots > 0
-            && catalog.hasStores()
-            && !new ConversionDelay(catalog, name).applies(entries);
+    boolean absorbs = snapshots > 0 && catalog.hasStores();
     return new Bounds(shared, absorbs ? Math.max(cloned, snapshots) : cloned);
   }
 

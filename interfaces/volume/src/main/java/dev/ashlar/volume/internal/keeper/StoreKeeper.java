@@ -60,9 +60,6 @@ public final class StoreKeeper {
     /** Whether the masters can guard the files of stores. */
     boolean hasStores() throws AshlarException;
 
-    /** Whether a volume must go on without a store, because an older program replicates to it. */
-    boolean delaysConversion(String volume) throws AshlarException;
-
     FreeSpace space(Policy policy) throws AshlarException;
 
     long reserveBytes(Policy policy) throws AshlarException;
@@ -190,7 +187,7 @@ public final class StoreKeeper {
         continue;
       }
       current.readBases(List.of(head));
-      if (head.hasKnownBase() && !head.base().hasData() && !cluster.delaysConversion(volume)) {
+      if (head.hasKnownBase() && !head.base().hasData()) {
         createIndex(current, head, StoreName.random(world), 0);
         created = true;
       }
