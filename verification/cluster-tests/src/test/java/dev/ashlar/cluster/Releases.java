@@ -5,14 +5,12 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.testing.JavaProcess;
 import java.io.IOException;
-import java.net.URI;
-import java.net.URL;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 
-/** Runs programs with the jars of earlier releases. */
+/** Runs programs with the jars of the previous release. */
 final class Releases {
   static final String MAIN = "dev.ashlar.launcher.Main";
 
@@ -37,12 +35,6 @@ final class Releases {
     command.set(command.indexOf("-cp") + 1, classPath);
     command.addAll(List.of(arguments));
     return command;
-  }
-
-  /** The same, followed by the classes of these tests, which may then use only its API. */
-  static String withTestClasses(String version) {
-    URL classes = Releases.class.getProtectionDomain().getCodeSource().getLocation();
-    return jars(version) + ":" + Path.of(URI.create(classes.toString()));
   }
 
   /** Starts a release's {@code ashlar}, with its output in a file. */
