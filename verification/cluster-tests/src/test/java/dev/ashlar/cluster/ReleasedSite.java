@@ -16,9 +16,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** A cluster that an earlier release runs, until this JVM takes over its directories. */
-class ReleasedSite implements AutoCloseable {
-  static final Duration LIMIT = Duration.ofMinutes(3);
+/** A cluster that the previous release runs, until this JVM takes over its directories. */
+final class ReleasedSite implements AutoCloseable {
+  private static final Duration LIMIT = Duration.ofMinutes(3);
 
   final InProcessCluster cluster;
   AshlarFileSystem fs;
@@ -29,15 +29,14 @@ class ReleasedSite implements AutoCloseable {
     this.release = release;
     cluster = new InProcessCluster(Files.createDirectories(dir), 1, 1).empty();
     cluster.layout(1, "mirror-1");
-    var _ = start(dir.resolve("master.log"), cluster.masterArguments());
-    var _ = start(dir.resolve("server.log"), cluster.serverArguments(1));
+    start(dir.resolve("master.log"), cluster.masterArguments());
+    start(dir.resolve("server.log"), cluster.serverArguments(1));
     fs = cluster.connect();
   }
 
   /** Starts the release's program, which runs until the upgrade at the latest. */
-  final Process start(Path log, String... arguments) throws IOException {
+  private void start(Path log, String... arguments) throws IOException {
     processes.add(Releases.start(release, log, arguments));
-    return processes.getLast();
   }
 
   void awaitDisks() {
