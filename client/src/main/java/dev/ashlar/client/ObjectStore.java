@@ -8,7 +8,6 @@ import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -198,17 +197,6 @@ public final class ObjectStore {
         return false;
       }
       throw e;
-    }
-  }
-
-  /** Sets or removes the IMPLICIT attribute. Tolerates another gateway doing the same. */
-  private void mark(long directory, Command change) throws AshlarException {
-    try {
-      services.masters().run(change);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NO_ATTRIBUTE && !e.isMissing(directory)) {
-        throw e;
-      }
     }
   }
 }

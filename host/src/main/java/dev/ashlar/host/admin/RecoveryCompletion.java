@@ -164,13 +164,11 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
                 progress::bytes);
       }
     } catch (AshlarException e) {
-      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
-        terminal
-            .err()
-            .println(
-                "ashlar: warning: The disks may have no backup of the metadata until 'ashlar metadata backup' succeeds: "
-                    + Terminal.harmless(String.valueOf(e.getMessage())));
-      }
+      terminal
+          .err()
+          .println(
+              "ashlar: warning: The disks may have no backup of the metadata until 'ashlar metadata backup' succeeds: "
+                  + Terminal.harmless(String.valueOf(e.getMessage())));
     }
   }
 

@@ -294,11 +294,7 @@ public final class SecurityCommand extends CompoundCommand {
   }
 
   private static boolean isUnknown(ClusterAdmin admin, String name) throws AshlarException {
-    return Calls.orElse(
-        () -> !listed(admin).containsKey(name),
-        false,
-        ErrorCode.UNSUPPORTED_VERSION,
-        ErrorCode.PERMISSION);
+    return Calls.orElse(() -> !listed(admin).containsKey(name), false, ErrorCode.PERMISSION);
   }
 
   /** A mistyped name would leave the intended credentials valid. */

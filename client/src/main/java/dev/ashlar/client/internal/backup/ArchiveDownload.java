@@ -41,13 +41,10 @@ public final class ArchiveDownload {
         archive.list(
             disks.keySet(),
             TIMEOUT,
-            (disk, e) -> {
-              if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
+            (disk, e) ->
                 warnings.accept(
                     "Disk %s of %s is left out: %s"
-                        .formatted(DiskName.id(disk), disks.get(disk), e.getMessage()));
-              }
-            });
+                        .formatted(DiskName.id(disk), disks.get(disk), e.getMessage())));
     if (listings.values().stream()
             .filter(listing -> !listing.files().isEmpty())
             .map(ChunkReply.ArchiveFiles::cluster)
