@@ -6,8 +6,7 @@ import java.util.OptionalInt;
  * The protocol versions that one side speaks. The connecting side offers its range in the greeting,
  * and the accepting side answers with the newest version that both speak.
  *
- * <p>A range takes 16 bits: the number of further versions, then the oldest version. A single
- * version therefore encodes as its plain number, which is all that release 0.1.0 understands.
+ * <p>A range takes 16 bits: the number of further versions, then the oldest version.
  */
 record VersionRange(int oldest, int newest) {
   static final VersionRange SUPPORTED = new VersionRange(Frames.OLDEST_VERSION, Frames.VERSION);

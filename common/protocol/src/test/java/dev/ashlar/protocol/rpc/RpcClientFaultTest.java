@@ -250,7 +250,7 @@ class RpcClientFaultTest {
       CompletableFuture<RpcReply> answer =
           client.send(address(socket), new MasterRequest.StatFs(), null, Duration.ofSeconds(2));
       try (RawPeer peer = new RawPeer(socket.accept())) {
-        assertEquals(Frames.VERSION << 8, peer.greeting());
+        assertEquals(VersionRange.SUPPORTED.encode() << 8, peer.greeting());
         peer.greet(Frames.VERSION, 0);
         assertEquals(ErrorCode.TIMEOUT, RpcTest.code(answer));
         peer.awaitClosed();

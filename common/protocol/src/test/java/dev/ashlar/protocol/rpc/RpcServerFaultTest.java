@@ -92,7 +92,7 @@ class RpcServerFaultTest {
     try (EchoServer server = EchoServer.start();
         RawPeer peer = RawPeer.connect(server.port())) {
       peer.greet(Frames.VERSION + 1, 0);
-      assertEquals(Frames.VERSION << 8 | Greeting.REFUSING, peer.greeting());
+      assertEquals(VersionRange.SUPPORTED.encode() << 8 | Greeting.REFUSING, peer.greeting());
       RawPeer.Frame refusal = peer.receive();
       assertEquals(Frames.REFUSAL, refusal.kind());
       assertEquals(

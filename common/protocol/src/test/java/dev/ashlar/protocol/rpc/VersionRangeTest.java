@@ -7,8 +7,9 @@ import org.junit.jupiter.api.Test;
 
 final class VersionRangeTest {
   @Test
-  void offerIsUnderstoodByTheFirstRelease() {
-    assertEquals(1, VersionRange.SUPPORTED.encode());
+  void previousReleaseFindsItsVersionInTheOffer() {
+    VersionRange offered = VersionRange.decode(VersionRange.SUPPORTED.encode());
+    assertEquals(OptionalInt.of(1), new VersionRange(1, 1).negotiate(offered));
   }
 
   @Test
