@@ -71,7 +71,7 @@ class ManualTest {
   }
 
   @Test
-  void onlyTheUpgradePageAndTheChangelogNameOldReleases() throws IOException {
+  void onlyTheChangelogNamesOldReleases() throws IOException {
     Pattern release = Pattern.compile("(?<![\\d.])0\\.[1-6]\\.0(?!\\.?\\d)");
     List<Path> naming = new ArrayList<>();
     for (Path page : pages()) {
@@ -80,8 +80,7 @@ class ManualTest {
       }
     }
     assertEquals(
-        List.of("operate/UPGRADING.md", "reference/CHANGELOG.md"),
-        naming.stream().map(Path::toString).sorted().toList());
+        List.of("reference/CHANGELOG.md"), naming.stream().map(Path::toString).sorted().toList());
   }
 
   /** Plain {@code wait-healthy} also waits for a rebalancing, which can take days. */
