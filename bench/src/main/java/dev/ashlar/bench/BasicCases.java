@@ -11,8 +11,8 @@ import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -338,11 +338,12 @@ final class BasicCases {
     List<ClusterStatus.Disk> disks = files.admin().status().disks();
     return files
         .admin()
-        .scanFiles(ScanFiles.of(file.inode()))
+        .scanContent(new ScanContent(file.inode(), 0, 1))
         .files()
         .getFirst()
         .chunks()
         .getFirst()
+        .place()
         .blocks()
         .stream()
         .flatMap(block -> disks.stream().filter(disk -> disk.id() == block.disk()))

@@ -312,12 +312,7 @@ public final class ClusterAdmin {
     return new DiskBackups(services, this);
   }
 
-  /** One page of files with their chunks, for fsck. */
-  public MasterReply.Files scanFiles(MasterRequest.ScanFiles asked) throws AshlarException {
-    return masters.query(asked, MasterReply.Files.class);
-  }
-
-  /** A page of files with the chunks they refer to; unlike {@link #scanFiles}, for any layout. */
+  /** A page of files with the chunks they refer to. */
   public ExtentReply.ContentPage scanContent(ExtentRequest.ScanContent request)
       throws AshlarException {
     return masters.query(request, ExtentReply.ContentPage.class);

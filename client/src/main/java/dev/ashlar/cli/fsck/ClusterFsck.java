@@ -20,10 +20,8 @@ import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.LossReply;
 import dev.ashlar.protocol.message.LossRequest;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
-import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
@@ -183,11 +181,6 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
   @Override
   public ClusterStatus status() throws AshlarException {
     return fs.admin().status();
-  }
-
-  @Override
-  public MasterReply.Files scanFiles(ScanFiles request) throws AshlarException {
-    return fs.admin().scanFiles(request);
   }
 
   @Override

@@ -15,13 +15,10 @@ import dev.ashlar.protocol.message.ExtentReply.FileContent;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.JournalReply;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
-import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import dev.ashlar.protocol.message.TreeReply;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.LongConsumer;
@@ -36,26 +33,8 @@ public interface FsckCluster {
     return List.of();
   }
 
-  /** The listing of release 0.1.0, which cannot express overwritten or cloned files. */
-  MasterReply.Files scanFiles(ScanFiles request) throws AshlarException;
-
-  /** A page of files. The default translates {@link #scanFiles}; its offsets count chunks. */
-  default ContentPage scanContent(ScanContent request) throws AshlarException {
-    ScanFiles scan =
-        new ScanFiles(Math.max(0, request.inode() - 1), request.limit(), (int) request.offset(), 0);
-    MasterReply.Files page = scanFiles(scan);
-    List<FileContent> files = new ArrayList<>();
-    for (MasterReply.FileChunks file : page.files()) {
-      List<Chunk> chunks =
-          file.chunks().stream().map(c -> new Chunk(file.attr().policy(), c, false)).toList();
-      files.add(
-          new FileContent(file.attr(), file.path(), scan.continues(file.attr().inode()), chunks));
-    }
-    ScanFiles next = page.next(request.limit());
-    return new ContentPage(
-        files,
-        next == null ? null : new ScanContent(next.after() + 1, next.firstChunk(), next.limit()));
-  }
+  /** A page of files. */
+  ContentPage scanContent(ScanContent request) throws AshlarException;
 
   /** A chunk as it is now, or null if no file refers to it any more. The default scans for it. */
   default @Nullable ChunkPlace inspect(long group, long chunk) throws AshlarException {

@@ -21,10 +21,8 @@ import dev.ashlar.protocol.message.ExtentReply.FileContent;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.FileType;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
-import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -48,7 +46,7 @@ final class FakeFsckCluster implements FsckCluster {
   private static final BlockToken TOKEN =
       new BlockToken(1, 1, BlockToken.READ, 0, 1, 0, 1, new byte[32]);
 
-  final TreeMap<Long, MasterReply.FileChunks> files = new TreeMap<>();
+  final TreeMap<Long, FileChunks> files = new TreeMap<>();
   final Map<Long, NavigableMap<BlockKey, BlockEntry>> disks = new HashMap<>();
   final Map<BlockKey, BlockFate> fates = new HashMap<>();
   final List<String> verifyErrors = new ArrayList<>();
@@ -95,7 +93,7 @@ final class FakeFsckCluster implements FsckCluster {
     long size = (long) chunks * LENGTH;
     Attr attr = new Attr(inode, FileType.FILE, 0644, 0, 0, 1, size, 1, 0, 0, 0, POLICY.toString());
     List<ChunkPlace> all = IntStream.range(0, chunks).mapToObj(i -> chunk(i, inode)).toList();
-    files.put(inode, new MasterReply.FileChunks(attr, "/f" + inode, all, 0));
+    files.put(inode, new FileChunks(attr, "/f" + inode, all));
   }
 
   /** Adds a version in a snapshot, which has the file's chunks and one of its own. */
@@ -105,7 +103,7 @@ final class FakeFsckCluster implements FsckCluster {
     long id = SnapshotIds.of(1, inode);
     long size = (long) all.size() * LENGTH;
     Attr attr = new Attr(id, FileType.FILE, 0644, 0, 0, 1, size, 1, 0, 0, 0, POLICY.toString());
-    files.put(id, new MasterReply.FileChunks(attr, "/.snapshots/s/f" + inode, all, 0));
+    files.put(id, new FileChunks(attr, "/.snapshots/s/f" + inode, all));
   }
 
   private ChunkPlace chunk(int index, long inode) {
@@ -169,33 +167,28 @@ final class FakeFsckCluster implements FsckCluster {
         0);
   }
 
-  /** Returns pages of one file and at most two chunks. */
-  @Override
-  public synchronized MasterReply.Files scanFiles(ScanFiles request) {
-    Long inode = files.higherKey(request.after());
-    if (inode == null) {
-      return new MasterReply.Files(List.of(), false, 0);
-    }
-    MasterReply.FileChunks file = files.get(inode);
-    int first = request.firstChunk();
-    List<ChunkPlace> chunks = file.chunks().stream().skip(first).limit(2).toList();
-    return new MasterReply.Files(
-        List.of(new MasterReply.FileChunks(file.attr(), file.path(), chunks, 0)),
-        true,
-        first + 2 < file.chunks().size() ? first + 2 : 0);
-  }
+  record FileChunks(Attr attr, String path, List<ChunkPlace> chunks) {}
 
-  /** A chunk's policy need not be its file's. */
+  /** Returns pages of one file and at most two chunks. A chunk's policy need not be its file's. */
   @Override
-  public ContentPage scanContent(ScanContent request) throws AshlarException {
-    ContentPage page = FsckCluster.super.scanContent(request);
-    List<FileContent> listed = new ArrayList<>();
-    for (FileContent file : page.files()) {
-      List<Chunk> chunks =
-          file.chunks().stream().map(c -> new Chunk(POLICY.toString(), c.place(), false)).toList();
-      listed.add(new FileContent(file.attr(), file.path(), file.continued(), chunks));
+  public synchronized ContentPage scanContent(ScanContent request) {
+    Long inode = files.ceilingKey(request.inode());
+    if (inode == null) {
+      return new ContentPage(List.of(), null);
     }
-    return new ContentPage(listed, page.next());
+    FileChunks file = files.get(inode);
+    long first = inode == request.inode() ? request.offset() : 0;
+    List<Chunk> chunks =
+        file.chunks().stream()
+            .skip(first)
+            .limit(2)
+            .map(c -> new Chunk(POLICY.toString(), c, false))
+            .toList();
+    return new ContentPage(
+        List.of(new FileContent(file.attr(), file.path(), first > 0, chunks)),
+        first + 2 < file.chunks().size()
+            ? new ScanContent(inode, first + 2, request.limit())
+            : new ScanContent(inode + 1, 0, request.limit()));
   }
 
   @Override
@@ -211,11 +204,8 @@ final class FakeFsckCluster implements FsckCluster {
     Attr attr = new Attr(inode, FileType.FILE, 0644, 0, 0, 1, LENGTH, 1, 0, 0, 0, "mirror-3");
     files.put(
         inode,
-        new MasterReply.FileChunks(
-            attr,
-            "/f" + inode,
-            Collections.nCopies(times, files.get(source).chunks().getFirst()),
-            0));
+        new FileChunks(
+            attr, "/f" + inode, Collections.nCopies(times, files.get(source).chunks().getFirst())));
   }
 
   @Override
@@ -258,14 +248,14 @@ final class FakeFsckCluster implements FsckCluster {
   @Override
   public synchronized ExtentReply.Extents extents(ExtentRequest.GetExtents request)
       throws AshlarException {
-    MasterReply.FileChunks file = files.get(request.inode());
+    FileChunks file = files.get(request.inode());
     if (file == null) {
       throw new AshlarException(ErrorCode.NOT_FOUND, "No such file");
     }
     return extentsOf(file);
   }
 
-  static ExtentReply.Extents extentsOf(MasterReply.FileChunks file) {
+  static ExtentReply.Extents extentsOf(FileChunks file) {
     return new ExtentReply.Extents(
         file.attr(),
         file.attr().version(),

@@ -13,11 +13,13 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentReply.Chunk;
+import dev.ashlar.protocol.message.ExtentReply.ContentPage;
+import dev.ashlar.protocol.message.ExtentReply.FileContent;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.FileType;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
-import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import dev.ashlar.testing.JavaProcess;
 import java.io.IOException;
@@ -95,18 +97,18 @@ final class FsckMemoryTest {
     }
 
     @Override
-    public MasterReply.Files scanFiles(MasterRequest.ScanFiles request) {
-      List<MasterReply.FileChunks> page =
-          LongStream.rangeClosed(request.after() + 1, FILES)
-              .limit(request.limit())
-              .mapToObj(this::file)
-              .toList();
-      return new MasterReply.Files(page, request.after() + page.size() < FILES, 0);
+    public ContentPage scanContent(ScanContent request) {
+      long first = Math.max(1, request.inode());
+      List<FileContent> page =
+          LongStream.rangeClosed(first, FILES).limit(request.limit()).mapToObj(this::file).toList();
+      long next = first + page.size();
+      return new ContentPage(page, next > FILES ? null : new ScanContent(next, 0, request.limit()));
     }
 
-    private MasterReply.FileChunks file(long n) {
+    private FileContent file(long n) {
       Attr attr = new Attr(n, FileType.FILE, 0644, 0, 0, 1, 1, 1, 0, 0, 0, "rs-2-1");
-      return new MasterReply.FileChunks(attr, "/f" + n, List.of(inspect(1, n)), 0);
+      return new FileContent(
+          attr, "/f" + n, false, List.of(new Chunk(attr.policy(), inspect(1, n), false)));
     }
 
     @Override
@@ -143,7 +145,10 @@ final class FsckMemoryTest {
 
     @Override
     public ExtentReply.Extents extents(ExtentRequest.GetExtents request) {
-      return FakeFsckCluster.extentsOf(file(request.inode()));
+      FileContent file = file(request.inode());
+      return FakeFsckCluster.extentsOf(
+          new FakeFsckCluster.FileChunks(
+              file.attr(), file.path(), List.of(file.chunks().getFirst().place())));
     }
 
     @Override

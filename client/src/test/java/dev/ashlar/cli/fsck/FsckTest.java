@@ -11,7 +11,6 @@ import dev.ashlar.cli.TestTerminal;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -229,7 +228,7 @@ class FsckTest {
   }
 
   private void replace(long inode, long version, List<BlockPlace> blocks) {
-    MasterReply.FileChunks f = Objects.requireNonNull(cluster.files.get(inode));
+    FakeFsckCluster.FileChunks f = Objects.requireNonNull(cluster.files.get(inode));
     ChunkPlace c = f.chunks().getFirst();
     ChunkPlace changed =
         new ChunkPlace(
@@ -244,7 +243,7 @@ class FsckTest {
             blocks,
             c.roots(),
             c.token());
-    cluster.files.put(inode, new MasterReply.FileChunks(f.attr(), f.path(), List.of(changed), 0));
+    cluster.files.put(inode, new FakeFsckCluster.FileChunks(f.attr(), f.path(), List.of(changed)));
   }
 
   @Test

@@ -109,8 +109,6 @@ public final class JournalGate {
           MasterRequest.Lookup _,
           MasterRequest.GetAttr _,
           MasterRequest.ReadDir _,
-          MasterRequest.Open _,
-          MasterRequest.GetLayout _,
           ExtentRequest.OpenExtents _,
           CommittedRequest.CommittedLookup _,
           CommittedRequest.CommittedListing _,
@@ -147,7 +145,6 @@ public final class JournalGate {
         switch (reply) {
           case MasterReply.AttrReply m -> Stream.of(m.attr());
           case MasterReply.Resolved m -> Stream.of(m.attr());
-          case MasterReply.Layout m -> Stream.of(m.attr());
           case MasterReply.Entries m -> m.entries().stream().map(MasterReply.Entry::attr);
           case ExtentReply.Extents m -> Optional.ofNullable(m.attr()).stream();
 

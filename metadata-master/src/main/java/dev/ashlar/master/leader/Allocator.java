@@ -2,14 +2,13 @@ package dev.ashlar.master.leader;
 
 import dev.ashlar.master.journal.JournalService;
 import dev.ashlar.master.leader.content.ExtentAllocations;
-import dev.ashlar.master.leader.content.FixedChunkAllocations;
+import dev.ashlar.master.leader.content.StageAllocations;
 import dev.ashlar.master.leader.content.WritableGroups;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.SpacePressure;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.SpaceHolders;
-import dev.ashlar.master.state.extent.Relocation;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -20,7 +19,6 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.JournalCommand;
-import dev.ashlar.protocol.message.PosixCommand;
 import java.util.Optional;
 
 /**
@@ -41,16 +39,11 @@ public record Allocator(
   public static boolean needsPlacement(Command command) {
     return switch (command) {
       case CommitFiles m -> m.next().count() != 0;
-      case ExtentCommand.CommitExtents m -> m.next().count() != 0;
-      case Command.CommitPack m -> m.next();
       case Command.Stage _,
-          Command.Allocate _,
           ExtentCommand.AllocateChunks _,
           ExtentCommand.SetFilePolicy _,
           ExtentCommand.Transition _,
-          ExtentCommand.Relocate _,
-          JournalCommand.OpenJournal _,
-          PosixCommand.CommitSmallFiles _ ->
+          JournalCommand.OpenJournal _ ->
           true;
       default -> false;
     };
@@ -65,9 +58,7 @@ public record Allocator(
    */
   public Command fill(Command command, boolean acceptsNarrow) throws AshlarException {
     keptVolumes.sample();
-    if (command instanceof Command.Allocate a) {
-      groups.probeServersOf(a.avoidGroups());
-    } else if (command instanceof ExtentCommand.AllocateChunks a) {
+    if (command instanceof ExtentCommand.AllocateChunks a) {
       groups.probeServersOf(a.allocation().avoidGroups());
       if (a.detour() != null) {
         long[] slowDisks = a.detour().slowDisks();
@@ -91,11 +82,6 @@ public record Allocator(
 
   private Command place(Command command, boolean acceptsNarrow) throws AshlarException {
     return switch (command) {
-      case ExtentCommand.Relocate m ->
-          metadata.read(t -> {
-            Relocation.requireAffordable(t, m.moves());
-            return m;
-          });
       case JournalCommand.OpenJournal m -> journals.fill(m);
       // These write no data. They only require that their policy can be placed.
       case ExtentCommand.SetFilePolicy m -> ExtentAllocations.fill(m, metadata, groups::groups);
@@ -110,7 +96,8 @@ public record Allocator(
                 }
                 return groups.groups(policy, a, mayWait);
               });
-      default -> new FixedChunkAllocations(metadata, groups).fill(command, acceptsNarrow);
+      case Command.Stage m -> new StageAllocations(metadata, groups).fill(m, acceptsNarrow);
+      default -> command;
     };
   }
 
@@ -122,7 +109,9 @@ public record Allocator(
     Policy policy =
         allocation != null
             ? Policies.of(allocation.policy())
-            : metadata.read(t -> FixedChunkAllocations.placementPolicy(t, command));
+            : command instanceof Command.Stage m
+                ? new StageAllocations(metadata, groups).policy(m)
+                : null;
     Topology ofClass = metadata.topology().ofClass(policy != null && policy.ssd());
     SpacePressure pressure = new SpacePressure(ofClass, liveness);
     boolean full = e.code() == ErrorCode.NO_SPACE && pressure.explainsRefusal();

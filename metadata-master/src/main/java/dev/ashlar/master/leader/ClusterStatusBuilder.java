@@ -7,9 +7,9 @@ import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.server.MasterConfig;
-import dev.ashlar.master.state.NamespaceQueries;
 import dev.ashlar.master.state.Roster;
 import dev.ashlar.master.state.Roster.MasterRow;
+import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -175,7 +175,7 @@ public record ClusterStatusBuilder(MasterConfig config, Metadata metadata) {
         metadata.read(tables ->
             new HashSet<>(t.lostInodes())
                 .stream()
-                    .flatMap(i -> new NamespaceQueries(tables).paths(i, MAX_LOST_FILES).stream())
+                    .map(inode -> Inodes.path(tables, inode))
                     .limit(MAX_LOST_FILES)
                     .sorted()
                     .toList());

@@ -194,7 +194,7 @@ public final class Leader {
     TaskDispatcher dispatcher =
         new TaskDispatcher(term << 36, timing.rebuildBytesPerSecond(), clock);
     health.register(_ -> clusterClock.healthReasons(config.name()));
-    leases = new LeaseMonitor(metadata, timing, clock, () -> wallMs.getAsLong() * 1_000_000);
+    leases = new LeaseMonitor(metadata, timing, clock);
     rollback = new RollbackGuard(metadata, identity.groupHash(), liveness::compareSoon);
     health.register(_ -> rollback.healthReasons());
     backups = new BackupService(metadata, rollback::held, clusterClock::trustedMs);
@@ -259,7 +259,6 @@ public final class Leader {
             metadata,
             liveness,
             dispatcher,
-            leases::pinned,
             archive::beforeDeletion,
             timing.leaseTimeout().toNanos(),
             clock);

@@ -3,7 +3,6 @@ package dev.ashlar.master.leader;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.object.AmbiguousVersions;
 import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.object.ObjectWrite;
 import dev.ashlar.master.state.table.Inodes;
@@ -27,7 +26,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
 
 /**
  * Enforces the maximum duration of locks, advances the replicated {@link LockClock} while any may
@@ -98,24 +96,15 @@ public final class LockService {
   /** Checks the term of an object lock, and gives the commands that start or end one the time. */
   public ObjectCommand prepare(ObjectCommand command) {
     return switch (command) {
-      case ObjectCommand.Delete m -> {
-        var timed =
-            new ObjectCommand.Delete(
-                m.bucket(),
-                m.key(),
-                m.version(),
-                m.condition(),
-                m.onlyOld(),
-                m.bypassGovernance(),
-                m.version().isEmpty()
-                    ? ClockReading.NONE
-                    : clocks.read().orElse(ClockReading.NONE));
-        yield metadata.read(t -> new AmbiguousVersions(t).resolve(timed));
-      }
-      case ObjectCommand.Remove m -> {
-        checkVersions(versions -> versions.checkSuperseding(m.bucket(), m.key()));
-        yield m;
-      }
+      case ObjectCommand.Delete m ->
+          new ObjectCommand.Delete(
+              m.bucket(),
+              m.key(),
+              m.version(),
+              m.condition(),
+              m.onlyOld(),
+              m.bypassGovernance(),
+              m.version().isEmpty() ? ClockReading.NONE : clocks.read().orElse(ClockReading.NONE));
       case ObjectCommand.SetRetention m -> {
         requireAllowed(m.mode(), m.untilMs() - metadata.world().wallMs(), false);
         clocks.read().ifPresent(this::refreshClock);
@@ -145,19 +134,6 @@ public final class LockService {
       }
       default -> command;
     };
-  }
-
-  /** Refuses a gateway's whole commit if one of its files would destroy a version. */
-  public void checkVersions(CommitFiles commit) {
-    checkVersions(versions ->
-        commit.files().stream()
-            .map(CommitFiles.File::name)
-            .filter(Objects::nonNull)
-            .forEach(versions::checkSuperseding));
-  }
-
-  private void checkVersions(Consumer<AmbiguousVersions> check) {
-    metadata.inspect(t -> check.accept(new AmbiguousVersions(t)));
   }
 
   /**

@@ -2,10 +2,13 @@ package dev.ashlar.master.migration;
 
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.FeatureLevel;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.stream.Stream;
 
 /**
@@ -18,6 +21,9 @@ public enum Migration {
 
   /** Release 0.1.0 stored a file as chunks of a fixed size. */
   EXTENTS("converting the files of release 0.1.0 to extents"),
+
+  /** Release 0.1.0 deleted a large file in steps. */
+  ORPHANS("finishing the deletions of release 0.1.0"),
 
   /** Releases before 0.4.0 kept no totals of directories. */
   USAGE("counting the usage of directories");
@@ -41,17 +47,24 @@ public enum Migration {
     return switch (this) {
       case LEVEL -> t.level() < FeatureLevel.PREVIOUS;
       case EXTENTS -> t.unmigratedChunks(1) > 0;
+      case ORPHANS -> orphan(t).isPresent();
       case USAGE -> UsageLedger.cursor(t) != UsageLedger.COUNTED;
     };
   }
 
   /** The command that does a bounded part of it. */
-  public LogCommand step() {
+  public LogCommand step(Tables t) {
     return switch (this) {
       case LEVEL -> new ContentLogCommand.RaiseLevel(FeatureLevel.LATEST);
       case EXTENTS -> new ContentLogCommand.Migrate(ROWS_PER_STEP);
+      case ORPHANS -> new LogCommand.DropOrphan(orphan(t).orElse(0));
       case USAGE -> new ContentLogCommand.CountUsage();
     };
+  }
+
+  /** A deleted file whose chunks may not all have been dropped. */
+  private static OptionalLong orphan(Tables t) {
+    return t.keys(Table.ORPHANS.key(), 1).stream().mapToLong(k -> Keys.number(k, 0)).findFirst();
   }
 
   /** What it does, for the log and for the clients that wait. */

@@ -52,7 +52,7 @@ public final class Migrator {
         return false;
       }
       announce(new Status("The masters migrate the metadata: " + next.activity(), true));
-      metadata.proposeAndWait(next.step());
+      metadata.proposeAndWait(metadata.read(next::step));
     }
     return false;
   }

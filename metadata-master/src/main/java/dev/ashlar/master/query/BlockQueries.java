@@ -44,11 +44,6 @@ public record BlockQueries(Tables t) {
         .toList();
   }
 
-  /** A deleted file that still has chunks, if there is one. */
-  public OptionalLong orphan() {
-    return t.keys(Table.ORPHANS.key(), 1).stream().mapToLong(k -> Keys.number(k, 0)).findFirst();
-  }
-
   /** The group of a committed chunk that this disk may have a block of; empty if there is none. */
   public OptionalLong groupOf(Topology topology, long disk, long chunk) {
     return topology.groups().values().stream()

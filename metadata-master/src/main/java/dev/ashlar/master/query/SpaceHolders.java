@@ -74,14 +74,10 @@ public record SpaceHolders(
     }
   }
 
-  /** Until the masters have counted the files after an upgrade, all data counts as files. */
   public static SpaceHolders of(Tables t, Topology topology) {
     Remainder stored =
         new Remainder(topology.counts().values().stream().mapToLong(GroupCounts::bytes).sum());
     long pinned = stored.take(BackupPins.all(t).stream().mapToLong(BackupPins.Pin::bytes).sum());
-    if (UsageLedger.cursor(t) != UsageLedger.COUNTED) {
-      return new SpaceHolders(stored.bytes, 0, 0, 0, 0, 0, 0, 0, pinned, 0);
-    }
     long named = allocated(t, Attr.ROOT);
     List<EntryRow> top = entries(t, Attr.ROOT);
     long inUploads =
@@ -127,11 +123,8 @@ public record SpaceHolders(
         stored.bytes);
   }
 
-  /** A sentence to append to an error; empty until the masters have counted the files. */
+  /** A sentence to append to an error. */
   public static String describe(Tables t) {
-    if (UsageLedger.cursor(t) != UsageLedger.COUNTED) {
-      return "";
-    }
     Topology topology = Topology.load(t);
     boolean usesSsds =
         topology.ofClass(true).counts().values().stream().anyMatch(c -> c.chunks() > 0);

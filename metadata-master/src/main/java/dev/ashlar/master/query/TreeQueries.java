@@ -291,7 +291,6 @@ public final class TreeQueries {
     long directory = row.attr().isDirectory() ? inode : row.parent();
     boolean known =
         directory == inode
-            && UsageLedger.cursor(t) == UsageLedger.COUNTED
             && !SnapshotIds.isFrozen(directory)
             && (permissions == null || permissions.mayReadWholeTree(directory));
     return new TreeReply.TreeUsage(

@@ -13,7 +13,6 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.JournalCommand;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectCommand;
@@ -82,16 +81,6 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           new ExtentReply.ContentPage(
               m.files().stream().filter(file -> !hides(file.attr())).toList(), m.next());
       // The last file of a page is the cursor for the next one.
-      case MasterReply.Files m ->
-          new MasterReply.Files(
-              m.files().stream()
-                  .map(file ->
-                      hides(file.attr())
-                          ? new MasterReply.FileChunks(file.attr(), file.path(), List.of(), 0)
-                          : file)
-                  .toList(),
-              m.more(),
-              m.nextChunk());
       case ExtentReply.FileCandidates m ->
           new ExtentReply.FileCandidates(
               m.files().stream()

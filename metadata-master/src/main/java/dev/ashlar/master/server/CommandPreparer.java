@@ -30,6 +30,15 @@ import dev.ashlar.protocol.security.PeerIdentity;
  */
 record CommandPreparer(
     RpcRequest request, MasterRequest.Submit submit, Metadata metadata, Leader leader) {
+  /** Whether only old log entries may contain a command. No supported client sends it. */
+  static boolean isRetired(Command command) {
+    return command instanceof Command.Allocate
+        || command instanceof Command.Commit
+        || command instanceof Command.CommitPack
+        || command instanceof ExtentCommand.CommitExtents
+        || command instanceof PosixCommand.CommitSmallFiles;
+  }
+
   /** Returns the form of the command that the leader places and proposes. */
   Command prepare() {
     Caller restricted = Authorizer.restricted(request);
@@ -44,7 +53,7 @@ record CommandPreparer(
         && !Authorizer.isDecided(submit, metadata)) {
       requireRoomForSafetySnapshot(m.lostBytes());
     }
-    return withFreshChunks(withLockRules(command, restricted != null), restricted != null);
+    return withLockRules(command, restricted != null);
   }
 
   /** One that would give way at once must not be promised. */
@@ -110,9 +119,6 @@ record CommandPreparer(
         yield m;
       }
       case CommitFiles m -> {
-        if (!restricted) { // the commits of a restricted sender create no versions
-          locks.checkVersions(m);
-        }
         locks.admit(m);
         yield m;
       }
@@ -161,16 +167,5 @@ record CommandPreparer(
     return request.identity() != null
         && (submit.command() instanceof TreeCommand.LockSnapshot
             || submit.command() instanceof TreeCommand.CreateLockedSnapshot);
-  }
-
-  /**
-   * Makes a level-1 client with credentials write new chunks. A token to extend a chunk would let
-   * it read and replace bytes that other files share.
-   */
-  private Command withFreshChunks(Command command, boolean restricted) {
-    return command instanceof Command.Allocate m && (restricted || (request.identity() != null))
-        ? new Command.Allocate(
-            m.inode(), m.epoch(), m.first(), m.count(), true, m.avoidGroups(), m.groups())
-        : command;
   }
 }

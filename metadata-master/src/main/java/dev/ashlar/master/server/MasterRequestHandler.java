@@ -14,6 +14,7 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.job.ProgressMeter;
@@ -252,16 +253,6 @@ final class MasterRequestHandler implements RpcHandler {
                 }
                 return new MasterReply.Done();
               });
-      case MasterRequest.KeepAlive k -> {
-        leader
-            .leases()
-            .renewKnown(
-                k.client(),
-                Authorizer.renewable(r, k.client(), k.epochs(), node.metadata()),
-                k.pins(),
-                k.agesMs());
-        afterReadBarrier(r, node, leader, () -> queries.answer(request, node, leader));
-      }
       case ExtentRequest.Renew m -> renew(r, m, node, leader);
       default ->
           afterReadBarrier(
@@ -375,18 +366,19 @@ final class MasterRequestHandler implements RpcHandler {
       case MasterRequest.Resolve walk -> walk.path().length() <= MAX_INLINE_PATH;
       case ObjectRequest.Find m -> m.root().length() + m.key().length() <= MAX_INLINE_PATH;
       case ObjectRequest.ResolveObject m -> isSmallQuery(m.find());
-      case MasterRequest.GetLayout l -> l.count() <= MAX_INLINE_CHUNKS;
       case ExtentRequest.GetExtents e ->
           e.limit() <= MAX_INLINE_CHUNKS && e.version() == ExtentCommand.LATEST;
       case ExtentRequest.OpenExtents o ->
           o.path().length() <= MAX_INLINE_PATH && o.limit() <= MAX_INLINE_CHUNKS;
-      case MasterRequest.Open o ->
-          o.path().length() <= MAX_INLINE_PATH && o.count() <= MAX_INLINE_CHUNKS;
       default -> false;
     };
   }
 
   private void submit(RpcRequest r, MasterRequest.Submit s, MasterNode node, Leader leader) {
+    if (CommandPreparer.isRetired(s.command().unguarded())) {
+      r.fail(FeatureLevel.tooOld("This client"));
+      return;
+    }
     String readOnly = leader.rollback().refusal(s.command());
     if (!readOnly.isEmpty()) {
       r.fail(ErrorCode.PERMISSION, readOnly);

@@ -2,20 +2,15 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.master.leader.JobService;
 import dev.ashlar.master.leader.Leader;
-import dev.ashlar.master.placement.ClusterView;
-import dev.ashlar.master.query.FixedChunkQueries;
 import dev.ashlar.master.query.ObjectQueries;
 import dev.ashlar.master.query.SpaceQueries;
 import dev.ashlar.master.query.TreeQueries;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.NamespaceQueries;
-import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.access.QueryGuard;
-import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Attr;
@@ -39,8 +34,6 @@ import org.jspecify.annotations.Nullable;
  * and chosen the thread.
  */
 record QueryDispatcher(IdentityService identities) {
-  /** Limits the retries when a file is replaced or repacked while its layout is read. */
-  private static final int LAYOUT_TRIES = 3;
 
   Message answer(MasterRequest request, MasterNode node, Leader leader) throws AshlarException {
     return switch (request) {
@@ -60,9 +53,6 @@ record QueryDispatcher(IdentityService identities) {
       case MasterRequest.BlockDigests d -> leader.reports().compare(d);
 
       case MasterRequest.ExplainBlocks m -> leader.reports().explain(m);
-      case MasterRequest.KeepAlive k ->
-          new MasterReply.Alive(
-              leader.leases().renewHeld(k.client(), k.epochs(), k.pins(), k.agesMs()));
       case MasterRequest.Join j ->
           identities.answer(new MasterRequest.Introduce(j.name(), j.incarnation()), node);
       case RecoveryRequest.GetState _ -> leader.rollback().state();
@@ -113,81 +103,20 @@ record QueryDispatcher(IdentityService identities) {
       case MonitorRequest.GetBacklog _ -> new JobService(node.metadata(), leader).backlog();
       case MonitorRequest.GetSsds _ ->
           new SpaceQueries(node.metadata().reload(), leader.view()).ssds();
-      case MasterRequest.GetLayout l -> layout(l, node, leader);
-      case MasterRequest.Open o -> open(o, node, leader);
       case MasterRequest.Content c ->
           leader
               .content()
               .answer(c, leader.view(), leader.tokens(), node.administration()::supportedLevel);
-      default -> node.metadata().read(t -> query(request, t, leader.view(), leader.tokens()));
+      default -> node.metadata().read(t -> query(request, t));
     };
   }
 
-  /**
-   * Resolves a path and returns the file's layout. Replacing a file is atomic, so if the inode
-   * disappears in between, the path is resolved again.
-   */
-  private static MasterReply open(MasterRequest.Open o, MasterNode node, Leader leader)
-      throws AshlarException {
-    for (int tries = 1; ; tries++) {
-      long inode =
-          node.metadata()
-              .read(t -> new NamespaceQueries(t).resolve(o.path(), o.followLast()))
-              .attr()
-              .inode();
-      try {
-        return layout(new MasterRequest.GetLayout(inode, 0, o.count(), o.client()), node, leader);
-      } catch (Refusal refusal) {
-        if (refusal.reply().code() != ErrorCode.NOT_FOUND || tries == LAYOUT_TRIES) {
-          throw refusal;
-        }
-      }
-    }
-  }
-
-  private static MasterReply layout(MasterRequest.GetLayout l, MasterNode node, Leader leader)
-      throws AshlarException {
-    if (SnapshotIds.isFrozen(l.inode())) {
-      throw new AshlarException(ErrorCode.INVALID, "Reading a snapshot needs a newer client");
-    }
-    pin(l.client(), l.inode(), leader);
-    for (int i = 0; i < LAYOUT_TRIES; i++) {
-      MasterReply.Layout layout =
-          node.metadata()
-              .read(t ->
-                  new FixedChunkQueries(t)
-                      .layout(l.inode(), l.first(), l.count(), leader.view(), leader.tokens()));
-      if (l.client() == 0 || layout.slice() == null) {
-        return layout;
-      }
-      // If the pack still exists after it is pinned, it stays until the reader is done.
-      long pack = layout.slice().pack().inode();
-      pin(l.client(), pack, leader);
-      if (node.metadata().read(t -> new FixedChunkQueries(t).exists(pack))) {
-        return layout;
-      }
-    }
-    throw new AshlarException(
-        ErrorCode.RETRY, "The bytes of inode " + l.inode() + " are being moved");
-  }
-
-  private static void pin(long client, long inode, Leader leader) {
-    if (client != 0) {
-      leader.leases().pinForRead(client, inode);
-    }
-  }
-
-  private static MasterReply query(MasterRequest request, Tables t, ClusterView view, Tokens tokens)
-      throws AshlarException {
+  private static MasterReply query(MasterRequest request, Tables t) throws AshlarException {
     NamespaceQueries q = new NamespaceQueries(t);
-    FixedChunkQueries chunks = new FixedChunkQueries(t);
     return switch (request) {
       case NodeRequest.GetDeleted m -> new MasterReply.AttrReply(q.deletedAttr(m.inode()));
       case MasterRequest.GetXattr m -> new MasterReply.Bytes(q.xattr(m.inode(), m.name()));
       case MasterRequest.ListXattrs m -> new MasterReply.Names(q.xattrs(m.inode()));
-      case MasterRequest.ListPacks m -> chunks.packs(m.after(), m.limit());
-      case MasterRequest.GetPack m -> chunks.packFiles(m.inode());
-      case MasterRequest.ScanFiles m -> chunks.scanFiles(m, view, tokens);
 
       default -> nameQuery(request, q);
     };

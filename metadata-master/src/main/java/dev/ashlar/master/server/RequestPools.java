@@ -49,8 +49,7 @@ record RequestPools(ExecutorService requests, ExecutorService scans, ExecutorSer
           MasterRequest.BlockReport _,
           ExtentRequest.ScanContent _,
           ExtentRequest.ListChunkCandidates _,
-          ExtentRequest.ListFrozenNarrowChunks _,
-          MasterRequest.ScanFiles _ ->
+          ExtentRequest.ListFrozenNarrowChunks _ ->
           scans;
       case MonitorRequest.GetProgress _ -> scans; // other requests wait while the store is replaced
       case FeatureRequest.Upgrade _ -> admin; // never concurrent with a change of masters

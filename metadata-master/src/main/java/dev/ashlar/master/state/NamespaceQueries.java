@@ -14,13 +14,11 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.table.Rows.PackRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
-import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
@@ -40,9 +38,6 @@ import java.util.Optional;
  * create; not thread-safe.
  */
 public record NamespaceQueries(Tables t) {
-  /** The number of a pack's files that {@link #path} names. */
-  private static final int SHOWN_FILES = 3;
-
   public MasterReply.Resolved resolve(String path, boolean followLast) {
     return new PathWalk(t, path, followLast).walk();
   }
@@ -87,10 +82,7 @@ public record NamespaceQueries(Tables t) {
     }
     FileMap map = shown.size() == 0 || shown.isDirectory() ? null : t.fileMap(shown.inode());
     long allocated = map == null ? 0 : map.totals().bytes();
-    boolean sparse =
-        allocated < shown.size()
-            && shown.type() == FileType.FILE
-            && !t.hasUnmigratedContent(shown.inode());
+    boolean sparse = allocated < shown.size() && shown.type() == FileType.FILE;
     return Optional.of(details(shown, sparse ? allocated : shown.size()));
   }
 
@@ -167,36 +159,5 @@ public record NamespaceQueries(Tables t) {
     names.removeAll(BucketXattrs.UNLISTED);
     names.remove(ObjectCommand.CONTENT_VERSION);
     return names;
-  }
-
-  /**
-   * Returns one path of an inode for messages: "(staged)" if it has none, and for a pack the paths
-   * of some of its files.
-   */
-  public String path(long inode) {
-    InodeRow row = t.inode(inode);
-    return row == null || row.attr().type() != FileType.PACK
-        ? Inodes.path(t, inode)
-        : packPath(inode);
-  }
-
-  private String packPath(long pack) {
-    List<String> some =
-        t.packFiles(pack, SHOWN_FILES).stream().map(f -> Inodes.path(t, f)).toList();
-    PackRow row = t.pack(pack);
-    long others = (row == null ? 0 : row.files()) - some.size();
-    return "pack "
-        + pack
-        + " of "
-        + String.join(", ", some)
-        + (others > 0 ? " and " + Plural.of(others, "other") : "");
-  }
-
-  /** The paths of a file, or of the files of a pack, at most {@code limit}. */
-  public List<String> paths(long inode, int limit) {
-    InodeRow row = t.inode(inode);
-    return row == null || row.attr().type() != FileType.PACK
-        ? List.of(Inodes.path(t, inode))
-        : t.packFiles(inode, limit).stream().map(f -> Inodes.path(t, f)).toList();
   }
 }

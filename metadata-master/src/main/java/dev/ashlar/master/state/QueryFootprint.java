@@ -40,7 +40,6 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
       case MasterRequest.Lookup m -> recalls(targets -> targets.entry(m.parent(), m.name()));
       case MasterRequest.ReadDir m -> recalls(targets -> targets.entries(m));
       case MasterRequest.Resolve m -> recalls(targets -> targets.path(m.path(), m.followLast()));
-      case MasterRequest.Open m -> recalls(targets -> targets.path(m.path(), m.followLast()));
       case ExtentRequest.OpenExtents m ->
           recalls(targets -> targets.path(m.path(), m.followLast()));
       case MasterRequest.GetAttr m -> recalls(targets -> targets.inode(m.inode()));
@@ -54,7 +53,6 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
       case TreeRequest.GetTreeUsage m ->
           m.recall() ? recalls(targets -> targets.tree(m.directory())) : NONE;
       case TreeRequest.Compare m -> recalls(targets -> targets.tree(Math.min(m.from(), m.to())));
-      case MasterRequest.GetLayout m -> file(m.inode(), ExtentCommand.LATEST, m.client());
       case ExtentRequest.GetExtents m -> file(m.inode(), m.version(), m.client());
       case ExtentRequest.InspectChunk m ->
           new QueryFootprint(NONE.delegations, new Content.Chunk(m.group(), m.chunk(), false));
@@ -62,10 +60,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           new QueryFootprint(NONE.delegations, new Content.Chunk(m.group(), m.chunk(), true));
       // These read only committed state, so they recall no delegations. For NodeRequest.Query,
       // FileQueries unwraps the inner query and uses that query's footprint.
-      case MasterRequest.ScanFiles _,
-          MasterRequest.ListPacks _,
-          MasterRequest.GetPack _,
-          ExtentRequest.GetUsage _,
+      case ExtentRequest.GetUsage _,
           ExtentRequest.LeaseVersion _,
           ExtentRequest.ScanContent _,
           ExtentRequest.ListFileCandidates _,
@@ -93,7 +88,6 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           MasterRequest.GetStatus _,
           MasterRequest.GetHealth _,
           MasterRequest.GetRisk _,
-          MasterRequest.KeepAlive _,
           MasterRequest.ReportBad _,
           MasterRequest.GetToken _,
           MasterRequest.Administer _,

@@ -121,7 +121,6 @@ final class BucketFixture {
   /** Submits a command as the leader does. */
   Message submit(Command command) throws AshlarException {
     if (command instanceof CommitFiles commit) {
-      locks.checkVersions(commit);
       locks.admit(commit);
     }
     return apply(command instanceof ObjectCommand m ? prepare(m) : command);

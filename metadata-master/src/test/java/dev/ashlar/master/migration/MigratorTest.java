@@ -11,6 +11,7 @@ import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.RecordedLog;
+import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
@@ -87,6 +88,20 @@ final class MigratorTest {
         assertThrows(AshlarException.class, () -> migrate(dyingLeaderOf(troubled)));
       }
       assertEquals(rows(calm), rows(troubled));
+    }
+  }
+
+  @Test
+  void unfinishedDeletionOfTheFirstReleaseEnds() throws Exception {
+    try (MemoryStore store = replayed("1")) {
+      byte[] orphan = Table.ORPHANS.key(1_000_000);
+      try (WriteTxn txn = store.write()) {
+        txn.put(orphan, new byte[0]);
+        txn.commit();
+      }
+      Metadata metadata = leaderOf(store);
+      assertTrue(migrate(metadata));
+      assertEquals(List.of(), metadata.read(t -> t.keys(orphan, 1)));
     }
   }
 

@@ -10,7 +10,9 @@ import dev.ashlar.protocol.internal.capacity.HistoryPeriod;
 import dev.ashlar.protocol.internal.capacity.HistoryPoint;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -106,14 +108,20 @@ final class HistoryFailoverTest {
             0,
             new int[] {11});
     client.submit(
-        new Command.Commit(
+        new CommitFiles(
             file.attr().inode(),
             file.epoch(),
+            0,
             List.of(chunk),
-            DAILY_BYTES,
-            1,
-            new Command.Link(1, name, false),
-            true));
+            List.of(
+                new CommitFiles.File(
+                    new CommitFiles.Leased(
+                        file.attr().inode(), file.epoch(), ExtentCommand.LATEST, true),
+                    List.of(new ExtentCommand.Edit(0, DAILY_BYTES, 0, 0)),
+                    DAILY_BYTES,
+                    1,
+                    CommitFiles.Name.of(1, name, false))),
+            ExtentCommand.Allocation.NONE));
   }
 
   private List<HistoryPoint> points(HistoryPeriod period) throws AshlarException {

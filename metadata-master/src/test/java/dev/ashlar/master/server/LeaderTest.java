@@ -12,6 +12,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.internal.DiskDetails;
 import dev.ashlar.protocol.internal.Drive;
@@ -20,7 +21,11 @@ import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.MasterReply;
@@ -31,6 +36,7 @@ import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorRequest;
+import dev.ashlar.protocol.message.PosixCommand;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -106,22 +112,27 @@ final class LeaderTest {
     return (MasterReply.Opened) client.submit(new Command.Stage(1, 0644, 0, 0, "", 1, new long[0]));
   }
 
-  private static long commit(TestCluster.Client client, MasterReply.Opened o, String name)
+  private static void commit(TestCluster.Client client, MasterReply.Opened o, String name)
       throws AshlarException {
     ChunkPlace p = o.chunks().getFirst();
     CommittedChunk chunk =
         new CommittedChunk(
             p.index(), p.chunk(), p.version(), 100, p.group(), p.groupEpoch(), 3, 0, ROOTS);
     Command commit =
-        new Command.Commit(
+        new CommitFiles(
             o.attr().inode(),
             o.epoch(),
+            0,
             List.of(chunk),
-            100,
-            1,
-            new Command.Link(1, name, false),
-            true);
-    return ((MasterReply.AttrReply) client.submit(commit)).attr().inode();
+            List.of(
+                new CommitFiles.File(
+                    new CommitFiles.Leased(o.attr().inode(), o.epoch(), ExtentCommand.LATEST, true),
+                    List.of(new ExtentCommand.Edit(0, 100, 0, 0)),
+                    100,
+                    1,
+                    CommitFiles.Name.of(1, name, false))),
+            ExtentCommand.Allocation.NONE);
+    client.submit(commit);
   }
 
   private static <T extends Task> Stream<T> tasks(FakeServer s, Class<T> type) {
@@ -237,8 +248,8 @@ final class LeaderTest {
             });
     Set<Long> seen = new HashSet<>();
     while (seen.size() < 1_000 && !over.isDone()) {
-      MasterRequest open = new MasterRequest.Open("/f", true, 1, 8);
-      seen.add(((MasterReply.Layout) c.call(open)).attr().inode());
+      MasterRequest open = new ExtentRequest.OpenExtents("/f", true, 1, 8);
+      seen.add(Objects.requireNonNull(((ExtentReply.Extents) c.call(open)).attr()).inode());
     }
     assertTrue(over.complete(null), "the file could not be replaced");
     replacing.join();
@@ -264,6 +275,28 @@ final class LeaderTest {
       }
     }
     return holding;
+  }
+
+  @Test
+  void commandsThatOnlyOldLogsContainAreRefused() throws Exception {
+    TestCluster.Client client = c.new Client(3);
+    MasterReply.Opened o = staged(client);
+    long inode = o.attr().inode();
+    var link = new Command.Link(1, "f", false);
+    var none = ExtentCommand.Allocation.NONE;
+    var chunk = new CommittedChunk(0, 1, 1, 100, 1, 1, 3, 0, ROOTS);
+    for (Command old :
+        List.of(
+            new Command.Allocate(inode, o.epoch(), 1, 1, false, new long[0], new long[0]),
+            new Command.Commit(inode, o.epoch(), List.of(), 0, 1, link, true),
+            new Command.CommitPack(0, 0, List.of(), List.of(), List.of(), false, new long[0]),
+            new ExtentCommand.CommitExtents(
+                inode, o.epoch(), 0, 0, List.of(), List.of(), 0, 1, link, true, none),
+            new PosixCommand.CommitSmallFiles(inode, o.epoch(), chunk, List.of(), none))) {
+      assertEquals(
+          FeatureLevel.tooOld("This client").getMessage(),
+          assertThrows(AshlarException.class, () -> client.submit(old)).getMessage());
+    }
   }
 
   @Test
@@ -294,70 +327,19 @@ final class LeaderTest {
     servers.forEach(FakeServer::finishTasks);
     await("the deletion to be done", () -> status().rebuild().pendingDeletions() == 0);
     MasterReply.Alive alive =
-        (MasterReply.Alive)
-            c.call(
-                new MasterRequest.KeepAlive(2, new long[] {o.epoch()}, new long[0], new long[0]));
+        (MasterReply.Alive) c.call(new ExtentRequest.Renew(2, new long[] {o.epoch()}, List.of()));
     assertEquals(List.of(o.epoch()), Arrays.stream(alive.lost()).boxed().toList());
     AshlarException e =
         assertThrows(
             AshlarException.class,
             () ->
                 silent.submit(
-                    new Command.Allocate(
-                        o.attr().inode(), o.epoch(), 1, 1, false, new long[0], new long[0])));
+                    new ExtentCommand.AllocateChunks(
+                        o.attr().inode(),
+                        o.epoch(),
+                        ExtentCommand.Allocation.of("mirror-2", 1, 1, false),
+                        new int[0])));
     assertEquals(ErrorCode.LEASE_LOST, e.code(), "not that its file is gone");
-  }
-
-  /**
-   * A pack stays while one of its deleted files is being read. Pins expire quickly in this test, so
-   * a slow machine may need several attempts.
-   */
-  @Test
-  void aReaderOfAPackedFileKeepsThePack() throws Exception {
-    TestCluster.Client client = c.new Client(7);
-    boolean kept = false;
-    for (int i = 0; i < 10 && !kept; i++) {
-      ChunkPlace read = packed(client, "read");
-      ChunkPlace unread = packed(client, "unread");
-      long inode =
-          ((MasterReply.AttrReply) c.call(new MasterRequest.Lookup(1, "read"))).attr().inode();
-      client.submit(new Command.Unlink(1, "unread"));
-      MasterReply.Layout layout =
-          (MasterReply.Layout) c.call(new MasterRequest.GetLayout(inode, 0, 1, 8));
-      assertEquals(read.chunk(), Objects.requireNonNull(layout.slice()).chunk().chunk());
-      client.submit(new Command.Unlink(1, "read"));
-      await("the pack that nobody reads to be deleted", () -> deleted(unread));
-      kept = !deleted(read);
-      await("the other to be deleted after it", () -> deleted(read));
-    }
-    assertTrue(kept);
-  }
-
-  private boolean deleted(ChunkPlace p) {
-    return servers.stream()
-        .flatMap(s -> tasks(s, Task.Delete.class))
-        .flatMap(t -> t.blocks().stream())
-        .anyMatch(b -> b.chunk() == p.chunk());
-  }
-
-  /** Creates a file that is alone in its pack. */
-  private static ChunkPlace packed(TestCluster.Client client, String name) throws AshlarException {
-    MasterReply.Opened o = staged(client);
-    ChunkPlace p = o.chunks().getFirst();
-    CommittedChunk chunk =
-        new CommittedChunk(0, p.chunk(), 1, 100, p.group(), p.groupEpoch(), 3, 0, ROOTS);
-    client.submit(
-        new Command.CommitPack(
-            o.attr().inode(),
-            o.epoch(),
-            List.of(chunk),
-            List.of(
-                new Command.PackedFile(
-                    new Command.Link(1, name, false), 0644, 0, 0, "", 0, 100, 1)),
-            List.of(),
-            false,
-            new long[0]));
-    return p;
   }
 
   @Test
@@ -396,9 +378,8 @@ final class LeaderTest {
             status().redundancy().whole() == 1
                 && status().groups().stream()
                     .allMatch(g -> g.missing() == 0 || g.id() != p.group()));
-    MasterReply.Layout layout =
-        (MasterReply.Layout) c.call(new MasterRequest.GetLayout(o.attr().inode(), 0, 1, 0));
-    assertEquals(spare.disk, layout.chunks().getFirst().blocks().getFirst().disk());
+    var extents = (ExtentReply.Extents) c.call(new ExtentRequest.OpenExtents("/f", true, 1, 0));
+    assertEquals(spare.disk, extents.chunks().getFirst().place().blocks().getFirst().disk());
   }
 
   @Test

@@ -8,6 +8,7 @@ import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -101,8 +102,7 @@ final class MasterRequestHandlerTest {
         pools.poolFor(digests.message()).execute(() -> await(slow));
       }
       handler.handle(digests);
-      Request alive =
-          new Request(new MasterRequest.KeepAlive(7, new long[0], new long[0], new long[0]));
+      Request alive = new Request(new ExtentRequest.Renew(7, new long[0], List.of()));
       handler.handle(alive);
       assertInstanceOf(MasterReply.Alive.class, alive.answer.get(30, TimeUnit.SECONDS));
       assertFalse(digests.answer.isDone());

@@ -10,17 +10,18 @@ import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
-import dev.ashlar.protocol.message.ExtentCommand.CommitExtents;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
 import dev.ashlar.protocol.message.ExtentCommand.SetFilePolicy;
-import dev.ashlar.protocol.message.ExtentReply.Committed;
+import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -62,22 +63,19 @@ final class SpaceReserveTest {
       CommittedChunk chunk =
           new CommittedChunk(
               0, p.chunk(), p.version(), 100, p.group(), p.groupEpoch(), 1, 0, new int[1]);
-      Committed done =
-          (Committed)
+      var content =
+          new CommitFiles.File(
+              new CommitFiles.Leased(inode, file.epoch(), 0, false),
+              List.of(new Edit(0, 100, 0, 0), Edit.hole(10, 30)),
+              100,
+              0,
+              null);
+      var done =
+          (FilesCommitted)
               client.submit(
-                  new CommitExtents(
-                      inode,
-                      file.epoch(),
-                      0,
-                      0,
-                      List.of(chunk),
-                      List.of(new Edit(0, 100, 0, 0), Edit.hole(10, 30)),
-                      100,
-                      0,
-                      Command.Link.NONE,
-                      false,
-                      ordinary));
-      assertEquals(70, done.usage().allocatedBytes());
+                  new CommitFiles(
+                      inode, file.epoch(), 0, List.of(chunk), List.of(content), ordinary));
+      assertEquals(70, Objects.requireNonNull(done.usage()).allocatedBytes());
       assertEquals(List.of(), done.next());
       assertInstanceOf(
           MasterReply.AttrReply.class,

@@ -13,7 +13,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.query.ExtentQueries;
-import dev.ashlar.master.query.FixedChunkQueries;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
@@ -356,16 +355,11 @@ final class ExtentCommandsTest {
   }
 
   @Test
-  void blockReportsAndLevel1ClientsSeeNoDifferenceDuringMigration() {
+  void blockReportsSeeNoDifferenceDuringMigration() {
     long old = w.file(Attr.ROOT, "old", 5, 1);
     Supplier<List<MasterRequest.BlockEntry>> listed =
         () ->
-            w
-                .query(
-                    FixedChunkQueries::new,
-                    q -> q.layout(old, 0, 10, ExtentWorld.VIEW, StateFixture.TOKENS))
-                .chunks()
-                .stream()
+            w.places(old, ExtentWorld.VIEW).stream()
                 .map(c ->
                     new MasterRequest.BlockEntry(
                         new BlockKey(c.chunk(), c.version(), 0),
@@ -475,6 +469,7 @@ final class ExtentCommandsTest {
     StateFixture.attr(w.ask(new Command.Truncate(inode, file.epoch(), UNIT, 0)));
     x.checkTables();
     assertArrayEquals(before, x.read(inode, 6, 24_000, 500));
+    x.migrate();
     x.reclaim();
     assertEquals(1, chunks());
   }

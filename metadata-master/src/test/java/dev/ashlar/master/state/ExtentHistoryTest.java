@@ -4,16 +4,13 @@ import static dev.ashlar.master.state.ExtentWorld.UNIT;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.master.query.FixedChunkQueries;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
-import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
@@ -37,9 +34,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Deque;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
@@ -62,7 +57,6 @@ final class ExtentHistoryTest {
   private final List<Version> history = new ArrayList<>();
   private final List<Version> pinned = new ArrayList<>();
   private List<Version> published = List.of();
-  private final Map<Pin, Boolean> seenAsSlice = new HashMap<>();
   private final Deque<Runnable> delayed = new ArrayDeque<>();
   private Random random;
   private int names;
@@ -173,6 +167,7 @@ final class ExtentHistoryTest {
     StateFixture.done(w.ask(new Command.CloseSession()));
     StateFixture.done(w.client(OTHER_CLIENT, new Command.CloseSession()));
     w.settle();
+    x.migrate();
     x.reclaim();
     x.checkTables();
     for (Table table :
@@ -377,7 +372,6 @@ final class ExtentHistoryTest {
       Version version = file.version();
       history.add(version);
       checkRead(version);
-      checkLevel1Read(version);
       assertEquals(
           x.extents(file.inode).extents().stream().mapToLong(Extent::length).sum(),
           x.query(q -> q.usage(file.inode)).usage().allocatedBytes());
@@ -395,36 +389,6 @@ final class ExtentHistoryTest {
         v.content,
         x.read(v.pin.inode(), v.pin.version(), v.content.length, 1 + random.nextInt(8)),
         v.pin::toString);
-  }
-
-  /** A level-1 client gets the right bytes or an error, and one shape per version. */
-  private void checkLevel1Read(Version v) {
-    try (ReadTxn txn = w.store.read()) {
-      MasterReply.Layout layout =
-          new FixedChunkQueries(new Tables(txn))
-              .layout(v.pin.inode(), 0, 100, ExtentWorld.VIEW, StateFixture.TOKENS);
-      Policy policy = Policy.parse(layout.attr().policy());
-      long[] content = new long[v.content.length];
-      for (ChunkPlace chunk : layout.chunks()) {
-        assertEquals(policy.width(), chunk.blocks().size());
-        x.copy(chunk, 0, content, chunk.index() * policy.chunkBytes(), chunk.validLength());
-      }
-      MasterReply.Slice slice = layout.slice();
-      if (slice != null) {
-        ChunkPlace pack =
-            new FixedChunkQueries(new Tables(txn))
-                .layout(slice.pack().inode(), 0, 1, ExtentWorld.VIEW, StateFixture.TOKENS)
-                .chunks()
-                .getFirst();
-        assertEquals(slice.chunk().chunk(), pack.chunk());
-        assertEquals(policy.width(), pack.blocks().size());
-        x.copy(pack, slice.offset(), content, 0, slice.length());
-      }
-      assertArrayEquals(v.content, content);
-      assertEquals(seenAsSlice.computeIfAbsent(v.pin, _ -> slice != null), slice != null);
-    } catch (Refusal e) {
-      assertEquals(ErrorCode.UNSUPPORTED_VERSION, e.reply().code());
-    }
   }
 
   private String anyPolicy() {

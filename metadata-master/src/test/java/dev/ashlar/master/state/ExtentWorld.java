@@ -1,5 +1,6 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.master.migration.Migration;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -79,6 +80,13 @@ final class ExtentWorld implements AutoCloseable {
 
   List<LogCommand> planReclaim() {
     return w.tables(planner::plan);
+  }
+
+  /** Completes the migrations, as a leader does before it reclaims anything. */
+  void migrate() {
+    while (w.tables(Migration::next).orElse(null) instanceof Migration next) {
+      StateFixture.done(w.apply(w.tables(next::step)));
+    }
   }
 
   /** Lets a term pass in which only these pins are renewed, and reclaims all that is possible. */

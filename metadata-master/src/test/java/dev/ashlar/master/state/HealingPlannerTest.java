@@ -17,7 +17,7 @@ import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.PlacementSettings;
-import dev.ashlar.master.query.FixedChunkQueries;
+import dev.ashlar.master.query.ExtentQueries;
 import dev.ashlar.master.state.LogCommand.BlocksRebuilt;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -31,8 +31,8 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -273,24 +273,17 @@ final class HealingPlannerTest {
       w.apply(new LogCommand.BlocksMissing(List.of(new DiskBlock(1, bad, 100 + i))));
     }
     assertEquals(
-        3,
-        w
-            .query(FixedChunkQueries::new, q -> q.layout(f, 0, 1, view, StateFixture.TOKENS))
-            .chunks()
-            .getFirst()
-            .blocks()
-            .stream()
-            .filter(BlockPlace::reachable)
-            .count());
-    ScanFiles all = ScanFiles.all(10);
+        3, w.places(f, view).getFirst().blocks().stream().filter(BlockPlace::reachable).count());
+    ScanContent all = ScanContent.all(10);
     assertEquals(
         1,
         w
-            .query(FixedChunkQueries::new, q -> q.scanFiles(all, view, StateFixture.TOKENS))
+            .query(t -> new ExtentQueries(t, view, StateFixture.TOKENS), q -> q.scan(all))
             .files()
             .getFirst()
             .chunks()
             .getFirst()
+            .place()
             .blocks()
             .stream()
             .filter(BlockPlace::exists)
@@ -906,10 +899,7 @@ final class HealingPlannerTest {
     assertEquals(2, heal(w).totals().away());
     assertTrue(tasks.isEmpty());
     assertFalse(
-        w
-            .query(FixedChunkQueries::new, q -> q.layout(f, 0, 10, view, StateFixture.TOKENS))
-            .chunks()
-            .stream()
+        w.places(f, view).stream()
             .anyMatch(c -> c.blocks().stream().filter(b -> b.exists()).count() < 3));
     view.set(Health.LOST, 100, 101, 102);
     Plan p = heal(w);

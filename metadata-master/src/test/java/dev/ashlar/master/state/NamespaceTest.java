@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
@@ -186,7 +187,7 @@ final class NamespaceTest {
     assertEquals(f, resolve("/c", true).attr().inode());
     assertEquals(b, resolve("/a/g", true).attr().inode());
     assertEquals(3, w.query(q -> q.attr(a)).links());
-    assertEquals("/a/g", w.query(q -> q.path(b)));
+    assertEquals("/a/g", w.tables(t -> Inodes.path(t, b)));
     done(w.ask(new Command.Rename(ROOT, "c", ROOT, "c", false, false)));
   }
 
@@ -202,10 +203,10 @@ final class NamespaceTest {
         w.query(q -> q.attr(f)).links(),
         "a rename onto another name of the same file does nothing");
     done(w.ask(new Command.Unlink(ROOT, "f")));
-    assertEquals("/a/g", w.query(q -> q.path(f)));
+    assertEquals("/a/g", w.tables(t -> Inodes.path(t, f)));
     done(w.ask(new Command.Rename(a, "h", ROOT, "i", false, false)));
     done(w.ask(new Command.Unlink(a, "g")));
-    assertEquals("/i", w.query(q -> q.path(f)));
+    assertEquals("/i", w.tables(t -> Inodes.path(t, f)));
     assertEquals(1, w.query(q -> q.attr(f)).links());
     refused(ErrorCode.PERMISSION, w.ask(new Command.HardLink(a, ROOT, "d")));
     refused(ErrorCode.EXISTS, w.ask(new Command.HardLink(f, ROOT, "a")));

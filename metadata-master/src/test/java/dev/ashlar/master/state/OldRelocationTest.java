@@ -1,11 +1,8 @@
 package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.master.state.extent.Relocation;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommittedChunk;
@@ -72,10 +69,6 @@ final class OldRelocationTest {
       }
       List<Move> moves =
           List.of(new Move(chunk.group(), chunk.chunk(), chunk.version(), 0, 1, 0, 0));
-      AshlarException refusal =
-          x.w.tables(t ->
-              assertThrows(AshlarException.class, () -> Relocation.requireAffordable(t, moves)));
-      assertTrue(refusal.getMessage().contains("ashlar upgrade"));
       Opened scratch = x.stage(0);
       Relocate relocate =
           new Relocate(

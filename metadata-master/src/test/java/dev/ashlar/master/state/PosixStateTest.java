@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.master.query.FixedChunkQueries;
 import dev.ashlar.master.state.posix.ChangeLog;
 import dev.ashlar.master.state.posix.ChangeReader;
 import dev.ashlar.master.state.posix.PosixQueries;
@@ -163,11 +162,6 @@ class PosixStateTest {
     StateFixture.refused(ErrorCode.LEASE_LOST, outcomes.getFirst().refusal());
     assertEquals(List.of(), x.extents(file).extents());
     assertArrayEquals(new long[] {units[1]}, x.read(good.attr().inode(), 1, 1, 10));
-    MasterReply.Layout levelOne =
-        w.query(
-            FixedChunkQueries::new,
-            q -> q.layout(good.attr().inode(), 0, 1, ExtentWorld.VIEW, StateFixture.TOKENS));
-    assertEquals(ExtentWorld.UNIT, levelOne.slice().offset());
     w.ask(new Command.Unlink(Attr.ROOT, "good"));
     x.reclaim();
     assertEquals(0, w.rows(Table.CHUNK_INDEX.key()));

@@ -8,7 +8,7 @@ import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.query.BlockQueries.ReportDiff;
 import dev.ashlar.master.query.ChunkLocator;
-import dev.ashlar.master.query.FixedChunkQueries;
+import dev.ashlar.master.query.ExtentQueries;
 import dev.ashlar.master.state.LogCommand.DeletionKey;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.store.MemoryStore;
@@ -20,17 +20,17 @@ import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
-import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Layouts, digests and block reports. */
@@ -168,11 +168,7 @@ final class ReportTest {
   @Test
   void layoutsNameReadablePlaces() {
     long f = w.file(Attr.ROOT, "f", 3, 1);
-    MasterReply.Layout layout =
-        w.query(FixedChunkQueries::new, q -> q.layout(f, 1, 1, view, StateFixture.TOKENS));
-    assertEquals(1, layout.chunks().size());
-    ChunkPlace p = layout.chunks().get(0);
-    assertEquals(1, p.index());
+    ChunkPlace p = w.places(f, view).get(1);
     assertEquals("host-of-103:1", p.blocks().get(3).server());
     assertEquals(BlockToken.READ, p.token().rights());
     assertEquals(StateFixture.root(p.chunk(), 1, 4), p.roots()[4]);
@@ -182,19 +178,10 @@ final class ReportTest {
     assertTrue(blockThree(f).reachable(), "silent ones are the last hope");
     view.set(Health.LOST, 101, 102, 103);
     assertEquals(BlockPlace.NOWHERE, blockThree(f), "lost is not away");
-    assertEquals(
-        0,
-        w.query(FixedChunkQueries::new, q -> q.layout(f, 3, 1000, view, StateFixture.TOKENS))
-            .chunks()
-            .size());
   }
 
   private BlockPlace blockThree(long file) {
-    return w.query(FixedChunkQueries::new, q -> q.layout(file, 1, 1, view, StateFixture.TOKENS))
-        .chunks()
-        .get(0)
-        .blocks()
-        .get(3);
+    return w.places(file, view).get(1).blocks().get(3);
   }
 
   @Test
@@ -225,16 +212,16 @@ final class ReportTest {
     StateFixture.opened(w.ask(new Command.Stage(Attr.ROOT, 0600, 0, 0, "", 0, new long[0])));
     expected.add("(staged)");
     List<String> paths = new ArrayList<>();
-    for (ScanFiles ask = ScanFiles.all(2); ask != null; ) {
-      MasterReply.Files page = scan(ask);
+    for (ScanContent ask = ScanContent.all(2); ask != null; ) {
+      ExtentReply.ContentPage page = scan(ask);
       page.files().forEach(f -> paths.add(f.path()));
-      ask = page.next(2);
+      ask = page.next();
     }
     assertEquals(expected, paths);
   }
 
-  private MasterReply.Files scan(ScanFiles asked) {
-    return w.query(FixedChunkQueries::new, q -> q.scanFiles(asked, view, StateFixture.TOKENS));
+  private ExtentReply.ContentPage scan(ScanContent asked) {
+    return w.query(t -> new ExtentQueries(t, view, StateFixture.TOKENS), q -> q.scan(asked));
   }
 
   /** All its chunks together would exceed the size limit of a reply. */
@@ -251,42 +238,19 @@ final class ReportTest {
       StateFixture.attr(w.commit(o, (i + 250) * chunkBytes, false, sealed));
     }
     long behind = w.file(Attr.ROOT, "behind", 2, 1);
-    Map<Long, List<Integer>> found = new HashMap<>();
-    for (ScanFiles ask = ScanFiles.all(100); ask != null; ) {
-      MasterReply.Files page = scan(ask);
+    Map<Long, Integer> found = new HashMap<>();
+    for (ScanContent ask = ScanContent.all(100); ask != null; ) {
+      ExtentReply.ContentPage page = scan(ask);
       int blocks = 0;
-      for (MasterReply.FileChunks f : page.files()) {
-        for (ChunkPlace c : f.chunks()) {
-          found.computeIfAbsent(f.attr().inode(), _ -> new ArrayList<>()).add(c.index());
-          blocks += c.blocks().size();
+      for (ExtentReply.FileContent f : page.files()) {
+        for (ExtentReply.Chunk c : f.chunks()) {
+          found.merge(f.attr().inode(), 1, Integer::sum);
+          blocks += c.place().blocks().size();
         }
       }
       assertTrue(blocks <= QueryLimits.SCAN_BLOCKS, blocks + " blocks in one answer");
-      ask = page.next(100);
+      ask = page.next();
     }
-    assertEquals(
-        Map.of(
-            before,
-            List.of(0, 1),
-            o.attr().inode(),
-            IntStream.range(0, large).boxed().toList(),
-            behind,
-            List.of(0, 1)),
-        found);
-  }
-
-  @Test
-  void oneChunkCanBeScanned() {
-    long f = w.file(Attr.ROOT, "f", 4, 1);
-    MasterReply.Files page = scan(new ScanFiles(f - 1, 1, 2, 1));
-    assertEquals(1, page.files().size());
-    assertEquals(
-        List.of(2), page.files().getFirst().chunks().stream().map(ChunkPlace::index).toList());
-    assertEquals(3, page.nextChunk());
-    w.file(Attr.ROOT, "g", 4, 1);
-    MasterReply.Files gone = scan(new ScanFiles(f, 1, 2, 0));
-    assertEquals(2, gone.files().getFirst().chunks().size());
-    MasterReply.Files other = scan(new ScanFiles(f - 2, 1, 2, 0));
-    assertEquals(4, other.files().getFirst().chunks().size());
+    assertEquals(Map.of(before, 2, o.attr().inode(), large, behind, 2), found);
   }
 }

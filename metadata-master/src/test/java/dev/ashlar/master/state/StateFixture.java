@@ -5,7 +5,9 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 
 import dev.ashlar.master.leader.content.ReclaimPlanner;
 import dev.ashlar.master.leader.lease.ReadPins;
+import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.query.ExtentQueries;
 import dev.ashlar.master.state.LogCommand.ClientCommand;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.Keys;
@@ -30,6 +32,7 @@ import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
@@ -331,6 +334,14 @@ final class StateFixture implements AutoCloseable {
         throw new AssertionError(e);
       }
     });
+  }
+
+  /** The chunks of a file with their places for a reader, in the order of its extents. */
+  List<ChunkPlace> places(long inode, ClusterView view) {
+    var all = new ExtentRequest.GetExtents(inode, ExtentCommand.LATEST, 0, Long.MAX_VALUE, 100, 0);
+    return tables(t -> new ExtentQueries(t, view, TOKENS).extents(all)).chunks().stream()
+        .map(ExtentReply.Chunk::place)
+        .toList();
   }
 
   Topology topology() {

@@ -10,9 +10,9 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.master.leader.content.FixedChunkAllocations;
 import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.state.LogCommand.DeletionKey;
+import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockKey;
@@ -243,9 +243,6 @@ final class WriterTest {
 
     Command.Allocate again =
         new Command.Allocate(o.attr().inode(), o.epoch(), 0, 1, false, new long[0], new long[] {1});
-    assertEquals(
-        "rs-3-2",
-        w.query(t -> t, t -> String.valueOf(FixedChunkAllocations.placementPolicy(t, again))));
     ChunkPlace rewrites = allocated(w.ask(again)).get(0);
     assertNotEquals(first.chunk(), rewrites.chunk());
     assertEquals(0, rewrites.base());
@@ -501,9 +498,9 @@ final class WriterTest {
     done(w.ask(new Command.Unlink(ROOT, "f")));
     long inode = o.attr().inode();
     assertFalse(w.exists(inode));
-    assertEquals(inode, w.query(BlockQueries::new, q -> q.orphan()).orElseThrow());
+    assertEquals(1, w.rows(Table.ORPHANS.key(inode)));
     int commands = 0;
-    while (w.query(BlockQueries::new, q -> q.orphan()).isPresent()) {
+    while (w.rows(Table.ORPHANS.key()) > 0) {
       w.read(txn -> {
         Invariants.check(txn);
         return 0;

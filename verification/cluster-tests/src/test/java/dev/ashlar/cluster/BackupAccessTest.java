@@ -110,9 +110,6 @@ class BackupAccessTest {
     try (RpcClient rpc = new RpcClient("test", Role.MASTER, client.credentials())) {
       fails(
           ErrorCode.NOT_FOUND,
-          () -> send(rpc, master, new MasterRequest.GetLayout(inode, 0, 1, 0)));
-      fails(
-          ErrorCode.NOT_FOUND,
           () -> send(rpc, master, new ExtentRequest.GetLiveRanges(chunk.group(), chunk.chunk())));
       long session = chunk.chunk();
       send(rpc, master, new MasterRequest.Submit(session, 1, 0, new Command.OpenSession("test")));
@@ -132,9 +129,6 @@ class BackupAccessTest {
     assertTrue(
         client.admin().scanContent(ExtentRequest.ScanContent.all(100)).files().stream()
             .noneMatch(file -> file.attr().inode() == inode));
-    assertTrue(
-        client.admin().scanFiles(new MasterRequest.ScanFiles(inode - 1, 1, 0, 0)).files().stream()
-            .allMatch(file -> file.attr().inode() != inode || file.chunks().isEmpty()));
 
     BlockPlace block = chunk.blocks().getFirst();
     Message read =

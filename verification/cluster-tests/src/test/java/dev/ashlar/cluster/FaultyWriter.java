@@ -11,7 +11,9 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -77,14 +79,20 @@ final class FaultyWriter implements AutoCloseable {
             0,
             roots);
     submit(
-        new Command.Commit(
+        new CommitFiles(
             file.attr().inode(),
             file.epoch(),
-            List.of(written),
-            POLICY.stripeBytes(),
             0,
-            new Command.Link(Attr.ROOT, name, false),
-            true));
+            List.of(written),
+            List.of(
+                new CommitFiles.File(
+                    new CommitFiles.Leased(
+                        file.attr().inode(), file.epoch(), ExtentCommand.LATEST, true),
+                    List.of(new ExtentCommand.Edit(0, POLICY.stripeBytes(), 0, 0)),
+                    POLICY.stripeBytes(),
+                    0,
+                    CommitFiles.Name.of(Attr.ROOT, name, false))),
+            ExtentCommand.Allocation.NONE));
     return blocks;
   }
 

@@ -15,8 +15,10 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.Failure;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
@@ -186,8 +188,10 @@ class HostileWireTest {
       ChunkPlace chunk;
       try (RpcReply reply =
           masters.call(
-              cluster.address(), new MasterRequest.GetLayout(big.inode(), 0, 1, 0), LIMIT)) {
-        chunk = ((MasterReply.Layout) reply.message()).chunks().getFirst();
+              cluster.address(),
+              new ExtentRequest.GetExtents(big.inode(), ExtentCommand.LATEST, 0, 1, 1, 0),
+              LIMIT)) {
+        chunk = ((ExtentReply.Extents) reply.message()).chunks().getFirst().place();
       }
       String address = chunk.blocks().getFirst().server();
       long disk = chunk.blocks().getFirst().disk();

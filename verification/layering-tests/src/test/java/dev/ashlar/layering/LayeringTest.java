@@ -251,45 +251,14 @@ class LayeringTest {
   static final ArchRule CLIENT_INTERNALS_DO_NOT_USE_THE_API =
       never("dev.ashlar.client.internal..", "dev.ashlar.client", "dev.ashlar.client.nio");
 
-  @ArchTest
-  static final ArchRule ONLY_THE_API_CHOOSES_THE_LEVEL_1_CLIENT =
-      never(
-          "dev.ashlar.client.internal.[buffer|session|read|stripe|file|batch|compact|posix|delegation]",
-          "dev.ashlar.client.internal.level1");
-
-  @ArchTest
-  static final ArchRule LEVEL_1_CLIENT_HAS_ONE_ENTRY_POINT =
-      ArchRuleDefinition.classes()
-          .that()
-          .resideInAPackage("dev.ashlar.client.internal.level1")
-          .and()
-          .arePublic()
-          .should()
-          .haveSimpleName("Compatibility");
-
-  @ArchTest
-  static final ArchRule ONLY_THE_LEVEL_1_CLIENT_SENDS_OLD_COMMANDS =
-      ArchRuleDefinition.noClasses()
-          .that()
-          .resideInAnyPackage(CLIENT, CLI)
-          .and()
-          .resideOutsideOfPackage("dev.ashlar.client.internal.level1")
-          .should()
-          .dependOnClassesThat()
-          .haveNameMatching(
-              ".*(Command\\$(Allocate|Commit|CommitPack|CommitExtents|CommitSmallFiles)|MasterRequest\\$(Open|GetLayout|KeepAlive))");
-
-  /**
-   * The dispatcher of commands, and the handlers of old requests, whose names begin with
-   * FixedChunk.
-   */
+  /** Only the dispatcher of commands does. */
   @ArchTest
   static final ArchRule NOTHING_CURRENT_USES_THE_LEVEL_1_STATE =
       ArchRuleDefinition.noClasses()
           .that()
           .resideOutsideOfPackage("dev.ashlar.master.state.level1")
           .and()
-          .haveNameNotMatching(".*\\.(MetadataState|FixedChunk\\w+)(\\$.*)?")
+          .haveNameNotMatching(".*\\.MetadataState(\\$.*)?")
           .should()
           .dependOnClassesThat()
           .resideInAPackage("dev.ashlar.master.state.level1");
@@ -316,8 +285,7 @@ class LayeringTest {
           .resideOutsideOfPackage("dev.ashlar.master.state.level1")
           .should()
           .dependOnClassesThat()
-          .haveNameMatching(
-              "dev\\.ashlar\\.master\\.state\\.level1\\.(?!(Level1(\\$Locator)?|OldCommits)$).*");
+          .haveNameMatching("dev\\.ashlar\\.master\\.state\\.level1\\.(?!(Level1|OldCommits)$).*");
 
   @ArchTest
   static final ArchRule LEADER_PACKAGES_HAVE_NO_CYCLES = acyclic("dev.ashlar.master.leader.(*)..");

@@ -22,7 +22,6 @@ import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
 import dev.ashlar.protocol.message.ExtentReply.ContentPage;
 import dev.ashlar.protocol.message.ExtentReply.FileContent;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -47,8 +46,8 @@ record Invariants(Cluster cluster) {
   private record Place(long disk, BlockKey block) {}
 
   /** All files, each listed once per policy that it has chunks of, with that policy. */
-  static List<MasterReply.FileChunks> files(AshlarFileSystem fs) throws AshlarException {
-    List<MasterReply.FileChunks> files = new ArrayList<>();
+  static List<FileChunks> files(AshlarFileSystem fs) throws AshlarException {
+    List<FileChunks> files = new ArrayList<>();
     for (ScanContent request = ScanContent.all(1_000); request != null; ) {
       ContentPage page = fs.admin().scanContent(request);
       for (FileContent file : page.files()) {
@@ -59,11 +58,10 @@ record Invariants(Cluster cluster) {
                 c -> byPolicy.computeIfAbsent(c.policy(), _ -> new ArrayList<>()).add(c.place()));
         byPolicy.forEach((policy, chunks) ->
             files.add(
-                new MasterReply.FileChunks(
+                new FileChunks(
                     Inodes.policy(file.attr(), policy, file.attr().changedNs()),
                     file.path(),
-                    chunks,
-                    0)));
+                    chunks)));
       }
       request = page.next();
     }
@@ -71,7 +69,7 @@ record Invariants(Cluster cluster) {
   }
 
   /** Returns the first violated invariant, or null. */
-  @Nullable String firstViolation(List<MasterReply.FileChunks> files) {
+  @Nullable String firstViolation(List<FileChunks> files) {
     try (ReadTxn txn = cluster.newest().store().read()) {
       if (!Journals.all(new Tables(txn)).isEmpty()) {
         return "A journal is neither folded nor deleted";
@@ -101,7 +99,7 @@ record Invariants(Cluster cluster) {
       }
     }
     Set<Place> needed = new HashSet<>();
-    for (MasterReply.FileChunks f : files) {
+    for (FileChunks f : files) {
       for (ChunkPlace c : f.chunks()) {
         boolean ssd = Policy.parse(f.attr().policy()).ssd();
         if (c.blocks().stream().anyMatch(b -> b.disk() != 0 && ssds.contains(b.disk()) != ssd)) {
@@ -170,7 +168,7 @@ record Invariants(Cluster cluster) {
   }
 
   private static @Nullable String blocks(
-      MasterReply.FileChunks f, ChunkPlace c, Map<Long, BlockStore> stores, Set<Place> needed) {
+      FileChunks f, ChunkPlace c, Map<Long, BlockStore> stores, Set<Place> needed) {
     Policy policy = Policy.parse(f.attr().policy());
     for (int i = 0; i < policy.width(); i++) {
       if (BlockLayout.blockLength(policy, c.storedLength(), i) == 0) {
@@ -200,9 +198,9 @@ record Invariants(Cluster cluster) {
   }
 
   /** Returns the files that have a chunk with fewer than k intact blocks on all disks. */
-  Set<String> lost(List<MasterReply.FileChunks> files) {
+  Set<String> lost(List<FileChunks> files) {
     Set<Long> inodes = new HashSet<>();
-    for (MasterReply.FileChunks f : files) {
+    for (FileChunks f : files) {
       Policy policy = Policy.parse(f.attr().policy());
       for (ChunkPlace c : f.chunks()) {
         int left = 0;
@@ -218,7 +216,7 @@ record Invariants(Cluster cluster) {
     }
     return files.stream()
         .filter(f -> inodes.contains(f.attr().inode()))
-        .map(MasterReply.FileChunks::path)
+        .map(FileChunks::path)
         .collect(Collectors.toCollection(TreeSet::new));
   }
 

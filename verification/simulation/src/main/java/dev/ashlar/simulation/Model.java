@@ -1,15 +1,11 @@
 package dev.ashlar.simulation;
 
-import dev.ashlar.protocol.message.FileType;
-import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** The reference model of the file system: the history of possible contents of every path. */
@@ -40,15 +36,11 @@ final class Model {
   }
 
   /** Describes a file that the masters keep although no name refers to it, or returns null. */
-  @Nullable String leakedFile(List<MasterReply.FileChunks> files) {
+  @Nullable String leakedFile(List<FileChunks> files) {
     Map<String, Long> inodes = new HashMap<>();
-    Set<Long> packs = files.stream().map(MasterReply.FileChunks::pack).collect(Collectors.toSet());
-    for (MasterReply.FileChunks f : files) {
+    for (FileChunks f : files) {
       long inode = f.attr().inode();
-      if (f.attr().type() == FileType.PACK && !packs.contains(inode)) {
-        return "Pack " + inode + " is kept though no file is in it";
-      }
-      NameHistory name = names.get(f.path()); // null for packs and staged files
+      NameHistory name = names.get(f.path()); // null for staged files
       if (name != null && (name.absent() || inodes.merge(f.path(), inode, Math::min) != inode)) {
         return "A file is kept that " + f.path() + " no longer stands for";
       }

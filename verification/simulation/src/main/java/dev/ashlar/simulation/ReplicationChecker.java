@@ -112,10 +112,7 @@ final class ReplicationChecker {
   private static long epoch(Command c) {
     return switch (c) {
       case CommitFiles m -> m.epoch();
-      case Command.Commit m -> m.epoch();
-      case Command.CommitPack m -> m.epoch();
       case Command.Truncate m -> m.epoch();
-      case Command.Allocate m -> m.epoch();
       default -> 0;
     };
   }

@@ -4,7 +4,6 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.protocol.message.MasterReply;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Locale;
@@ -308,7 +307,7 @@ final class Simulation {
     ClusterStatus status =
         require("answer after a catastrophe", 60 * S, (fs, _) -> fs.admin().status());
     List<String> lost = status.redundancy().lostFiles();
-    List<MasterReply.FileChunks> files =
+    List<FileChunks> files =
         require("list files after a catastrophe", 60 * S, (fs, _) -> Invariants.files(fs));
     Set<String> gone = new Invariants(cluster).lost(files);
     if (!gone.containsAll(lost) || Set.copyOf(lost).size() < Math.min(gone.size(), NAMED_LOSSES)) {
@@ -354,8 +353,7 @@ final class Simulation {
     if (r.whole() < r.chunks() || r.missingBlocks() > 0) {
       return r.toString();
     }
-    List<MasterReply.FileChunks> files =
-        auditor.runJob((fs, world) -> Invariants.files(fs), 60 * S);
+    List<FileChunks> files = auditor.runJob((fs, world) -> Invariants.files(fs), 60 * S);
     if (files == null) {
       return "no list of files";
     }

@@ -101,7 +101,6 @@ public final class SnapshotPins {
       case MasterRequest.ReadLink m -> LongStream.of(m.inode());
       case MasterRequest.GetXattr m -> LongStream.of(m.inode());
       case MasterRequest.ListXattrs m -> LongStream.of(m.inode());
-      case MasterRequest.GetLayout m -> LongStream.of(m.inode());
       case ExtentRequest.GetExtents m when m.version() == ExtentCommand.LATEST ->
           LongStream.of(m.inode());
       case ExtentRequest.GetUsage m -> LongStream.of(m.inode());

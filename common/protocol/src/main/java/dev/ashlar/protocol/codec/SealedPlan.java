@@ -1,9 +1,15 @@
 package dev.ashlar.protocol.codec;
 
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.message.RetiredTags;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** The codec of a sealed interface: a tag, then that record. One per interface. Thread-safe. */
@@ -18,6 +24,7 @@ final class SealedPlan {
 
   private final Class<?> type;
   private final @Nullable Class<?>[] byTag;
+  private final Set<Long> retired = new HashSet<>();
 
   private SealedPlan(Class<?> type) {
     if (!type.isSealed()) {
@@ -56,6 +63,10 @@ final class SealedPlan {
   Object readTagged(RecordInput in) throws DecodeException {
     long tag = in.unsigned();
     Class<?> found = tag < 0 || tag >= byTag.length ? null : byTag[(int) tag];
+    if (found == null && retired.contains(tag)) {
+      AshlarException refusal = FeatureLevel.tooOld("This client");
+      throw new DecodeException(refusal.code(), String.valueOf(refusal.getMessage()));
+    }
     if (found == null) {
       throw new DecodeException(
           ErrorCode.UNSUPPORTED_VERSION,
@@ -67,7 +78,10 @@ final class SealedPlan {
     return RecordPlan.of(found).read(in);
   }
 
-  private static void collect(Class<?> type, List<Class<?>> records) {
+  private void collect(Class<?> type, List<Class<?>> records) {
+    if (type.getAnnotation(RetiredTags.class) instanceof RetiredTags tags) {
+      Arrays.stream(tags.value()).asLongStream().forEach(retired::add);
+    }
     for (Class<?> each : type.getPermittedSubclasses()) {
       if (each.isRecord()) {
         records.add(each);

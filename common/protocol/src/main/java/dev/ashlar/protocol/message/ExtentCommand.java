@@ -142,22 +142,7 @@ public sealed interface ExtentCommand extends Command.Extension {
       Command.Link link,
       boolean release,
       Allocation next)
-      implements ExtentCommand {
-    public CommitExtents withNext(Allocation allocation) {
-      return new CommitExtents(
-          inode,
-          epoch,
-          baseVersion,
-          parts,
-          chunks,
-          edits,
-          size,
-          modifiedNs,
-          link,
-          release,
-          allocation);
-    }
-  }
+      implements ExtentCommand {}
 
   /**
    * Makes a range of the leased file share the chunks and holes of a range of {@code source}, as a

@@ -39,16 +39,6 @@ public sealed interface MasterReply extends Message {
   @Tag(308)
   record Names(List<String> names) implements MasterReply {}
 
-  /**
-   * @param slice where the first bytes of the file are, if they are in a pack: the file then has no
-   *     chunk 0
-   */
-  @Tag(309)
-  record Layout(Attr attr, List<ChunkPlace> chunks, @Nullable Slice slice) implements MasterReply {}
-
-  /** Bytes 0 to {@code length} of a file are those from {@code offset} of chunk 0 of a pack. */
-  record Slice(Attr pack, ChunkPlace chunk, long offset, long length) {}
-
   @Tag(1150)
   record InventoryReply(Inventory inventory) implements MasterReply {}
 
@@ -71,34 +61,6 @@ public sealed interface MasterReply extends Message {
 
   @Tag(1251)
   record RiskReply(RiskPage page) implements MasterReply {}
-
-  /**
-   * A page of files.
-   *
-   * @param more whether there are more files, or more chunks of the last one
-   * @param nextChunk if not 0, the last file has more chunks, the next of which has this index
-   */
-  @Tag(312)
-  record Files(List<FileChunks> files, boolean more, int nextChunk) implements MasterReply {
-    /** The request for the next page, or null if this is the last. */
-    public MasterRequest.@Nullable ScanFiles next(int limit) {
-      if (!more || files.isEmpty()) {
-        return null;
-      }
-      long last = files.getLast().attr().inode();
-      return nextChunk == 0
-          ? new MasterRequest.ScanFiles(last, limit, 0, 0)
-          : new MasterRequest.ScanFiles(last - 1, limit, nextChunk, 0);
-    }
-  }
-
-  /**
-   * A file with its chunks, unless the page ends within them, and one of its paths: "(staged)" if
-   * it has none yet, and for a pack the paths of some of its files.
-   *
-   * @param pack the inode of the pack that holds its first bytes, 0 if none
-   */
-  record FileChunks(Attr attr, String path, List<ChunkPlace> chunks, long pack) {}
 
   /**
    * Leases and pins are renewed.
@@ -275,21 +237,6 @@ public sealed interface MasterReply extends Message {
 
   /** The file, or why it was not made. */
   record PackedOutcome(@Nullable Attr attr, @Nullable ErrorReply refusal) {}
-
-  @Tag(318)
-  record Packs(List<Pack> packs, boolean more) implements MasterReply {}
-
-  /**
-   * @param files the number of files with bytes in the pack
-   * @param liveBytes the total of those bytes
-   */
-  record Pack(Attr attr, long files, long liveBytes) {}
-
-  @Tag(319)
-  record PackFiles(List<PackFile> files) implements MasterReply {}
-
-  /** The range of a pack that belongs to one file. */
-  record PackFile(long inode, long offset, long length) {}
 
   /** Replies about file content and its format. */
   sealed interface Content extends MasterReply permits ExtentReply, FeatureReply {}

@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
  * Requests to a master, from clients and chunk servers. Queries are linearizable unless stated
  * otherwise.
  */
+@RetiredTags({108, 111, 112, 118, 119, 121})
 public sealed interface MasterRequest extends Message {
   /**
    * Submits a command for exactly-once execution: (client, seq) identifies it across retries,
@@ -80,15 +81,6 @@ public sealed interface MasterRequest extends Message {
   record ListXattrs(long inode) implements MasterRequest {}
 
   /**
-   * The chunks of a file from {@code first}, at most {@code count} (up to 1,000), with places and
-   * read tokens. Chunks that were never written (holes) are left out. With {@code client} != 0 the
-   * file's present chunks are pinned for that client until it stops naming the inode in {@link
-   * KeepAlive}. Answered by {@link MasterReply.Layout}.
-   */
-  @Tag(108)
-  record GetLayout(long inode, int first, int count, long client) implements MasterRequest {}
-
-  /**
    * Answered by {@link MasterReply.Space}: for a policy on SSDs if the request names one, and
    * otherwise for the cluster's policy.
    *
@@ -122,41 +114,6 @@ public sealed interface MasterRequest extends Message {
    */
   @Tag(1201)
   record GetRisk(long[] disks, RiskPage.Cursor from) implements MasterRequest {}
-
-  /**
-   * Files (not directories) with inode above {@code after}, at most {@code limit}, for fsck.
-   * Answered by {@link MasterReply.Files}.
-   *
-   * @param firstChunk of the file {@code after + 1} only the chunks from this index on are wanted
-   * @param chunks the maximum per file; 0 for as many as fit in a reply
-   */
-  @Tag(111)
-  record ScanFiles(long after, int limit, int firstChunk, int chunks) implements MasterRequest {
-    /** The first page of all files. */
-    public static ScanFiles all(int limit) {
-      return new ScanFiles(0, limit, 0, 0);
-    }
-
-    /** The first page of one file. */
-    public static ScanFiles of(long inode) {
-      return new ScanFiles(inode - 1, 1, 0, 0);
-    }
-
-    /** Whether the reply continues this file from the previous page. */
-    public boolean continues(long inode) {
-      return firstChunk > 0 && inode == after + 1;
-    }
-  }
-
-  /**
-   * Sent every few seconds by a client that holds leases or pins. Answered by {@link
-   * MasterReply.Alive}.
-   *
-   * @param agesMs for each pin, how long ago the oldest reader was opened that still needs it
-   */
-  @Tag(112)
-  record KeepAlive(long client, long[] epochs, long[] pins, long[] agesMs)
-      implements MasterRequest {}
 
   /**
    * A reader found this block unreadable. The master has it checked and rebuilt. Answered by Done.
@@ -222,17 +179,6 @@ public sealed interface MasterRequest extends Message {
   record ExplainBlocks(long disk, List<BlockEntry> blocks) implements MasterRequest {}
 
   /**
-   * Packs with inode above {@code after}, at most {@code limit} (up to 10,000). Answered by {@link
-   * MasterReply.Packs}.
-   */
-  @Tag(118)
-  record ListPacks(long after, int limit) implements MasterRequest {}
-
-  /** The files that a pack keeps. Answered by {@link MasterReply.PackFiles}. */
-  @Tag(119)
-  record GetPack(long inode) implements MasterRequest {}
-
-  /**
    * Sent by a master with a new directory to join the cluster. Only the leader answers, with {@link
    * MasterReply.Introduced}, because a starting or lagging master may not know that the name was
    * used before.
@@ -241,13 +187,6 @@ public sealed interface MasterRequest extends Message {
    */
   @Tag(120)
   record Join(String name, long incarnation) implements MasterRequest {}
-
-  /**
-   * {@link Resolve} and {@link GetLayout} of the file that is found, from its first chunk on, in
-   * one step. Answered by {@link MasterReply.Layout}.
-   */
-  @Tag(121)
-  record Open(String path, boolean followLast, int count, long client) implements MasterRequest {}
 
   /** Requests about file content and its format. */
   sealed interface Content extends MasterRequest permits ExtentRequest, FeatureRequest {}

@@ -31,8 +31,6 @@ public sealed interface NodeRequest extends MasterRequest.Node {
             MasterRequest.ReadLink _,
             MasterRequest.GetXattr _,
             MasterRequest.ListXattrs _,
-            MasterRequest.Open _,
-            MasterRequest.GetLayout _,
             ExtentRequest.OpenExtents _,
             ExtentRequest.GetExtents _,
             ExtentRequest.GetUsage _,

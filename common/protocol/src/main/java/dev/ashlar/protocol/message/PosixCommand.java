@@ -96,11 +96,7 @@ public sealed interface PosixCommand extends Command.Extension {
       CommittedChunk chunk,
       List<SmallContent> files,
       ExtentCommand.Allocation next)
-      implements PosixCommand {
-    public CommitSmallFiles withNext(ExtentCommand.Allocation allocation) {
-      return new CommitSmallFiles(inode, epoch, chunk, files, allocation);
-    }
-  }
+      implements PosixCommand {}
 
   /**
    * Like {@link CreateHeld}, for a file without a name. It inherits from the parent directory, and

@@ -4,7 +4,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ExtentRequest;
-import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.ReplicaRequest;
@@ -205,8 +204,7 @@ public final class RpcClient implements RpcSender, AutoCloseable {
   /** Journal records must not queue behind bulk data, nor renewals behind a burst of requests. */
   private static boolean isUrgent(Message message) {
     return message instanceof ReplicaRequest.AppendJournal
-        || message instanceof ExtentRequest.Renew
-        || message instanceof MasterRequest.KeepAlive;
+        || message instanceof ExtentRequest.Renew;
   }
 
   /** The last connection is for urgent requests. */

@@ -58,7 +58,7 @@ class RoleTableTest {
   private static final String SCAN =
       """
       ListAccepted
-      GetToken GetLayout Open KeepAlive ScanFiles ListPacks GetPack ExplainBlocks GetRisk
+      GetToken ExplainBlocks GetRisk
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
       GetState ListBlocks GetActivity ListJobs ListJournals GetProtection GetArchive ListChanges ListFrozenNarrowChunks Find ListObjects
       ResolveObject ListVersions GetLifecycle ListLifecycles GetEncryption GetDiskDetails

@@ -1,7 +1,9 @@
 package dev.ashlar.protocol.message;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.testing.RandomRecords;
 import dev.ashlar.testing.SourceTree;
 import java.io.IOException;
@@ -24,5 +26,23 @@ class FormatsTest {
     unregistered.removeAll(Files.readAllLines(SourceTree.ROOT.resolve("docs/design/tags.txt")));
     assertEquals(
         List.of(), unregistered, "Add new tags to docs/design/tags.txt; never change a number");
+  }
+
+  @Test
+  void aRetiredRequestTellsItsSenderToUpgrade() throws IOException {
+    List<String> tags = Files.readAllLines(SourceTree.ROOT.resolve("docs/design/tags.txt"));
+    for (int tag : MasterRequest.class.getAnnotation(RetiredTags.class).value()) {
+      assertEquals(
+          List.of(true),
+          tags.stream()
+              .filter(line -> line.startsWith("Message " + tag + " "))
+              .map(line -> line.endsWith("(retired)"))
+              .toList());
+      DecodeException e =
+          assertThrows(
+              DecodeException.class,
+              () -> RecordCodec.decodeTagged(Message.class, new byte[] {(byte) tag, 0}));
+      assertEquals(FeatureLevel.tooOld("This client").getMessage(), e.getMessage());
+    }
   }
 }

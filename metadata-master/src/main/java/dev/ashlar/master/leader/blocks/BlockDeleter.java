@@ -16,7 +16,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
@@ -35,9 +34,6 @@ public final class BlockDeleter {
   private static final int PAGE = 1000;
   private static final int BLOCKS_PER_TASK = 500;
 
-  /** DropOrphan commands per run. Other commands can interleave with them. */
-  private static final int ORPHAN_STEPS = 10;
-
   /** The time for a chunk server to free the space of deleted blocks, and to report it. */
   private static final long REPORT_DELAY_NS = 3_000_000_000L;
 
@@ -46,7 +42,6 @@ public final class BlockDeleter {
   private final Metadata metadata;
   private final LivenessTracker liveness;
   private final TaskDispatcher dispatcher;
-  private final Pinned pinned;
   private final Supplier<CompletableFuture<Boolean>> archived;
   private final LongSupplier clock;
   private final long fromNs;
@@ -54,15 +49,8 @@ public final class BlockDeleter {
   private DeletionKey cursor = START;
   private final Map<DeletionKey, Integer> pending = new HashMap<>();
   private final Set<DeletionKey> failedDeletions = new HashSet<>();
-  private CompletableFuture<?> orphan = CompletableFuture.completedFuture(null);
-
-  /** Tests whether a reader still needs the blocks that an inode released at the given log time. */
-  public interface Pinned {
-    boolean test(long inode, long lostNs);
-  }
 
   /**
-   * @param pinned identifies deletions that must wait
    * @param archived completes with whether the archive has the present metadata
    * @param waitNs how long a new leader deletes nothing
    */
@@ -70,14 +58,12 @@ public final class BlockDeleter {
       Metadata metadata,
       LivenessTracker liveness,
       TaskDispatcher dispatcher,
-      Pinned pinned,
       Supplier<CompletableFuture<Boolean>> archived,
       long waitNs,
       LongSupplier clock) {
     this.metadata = metadata;
     this.liveness = liveness;
     this.dispatcher = dispatcher;
-    this.pinned = pinned;
     this.archived = archived;
     this.clock = clock;
     fromNs = clock.getAsLong() + waitNs;
@@ -86,19 +72,12 @@ public final class BlockDeleter {
 
   /** Whether deletions are due, or so recent that the disks may not have reported their space. */
   public boolean isFreeingSpace() {
-    return metadata.read(t -> new BlockQueries(t).orphan()).isPresent()
-        || metadata.read(t -> new BlockQueries(t).deletions(START, PAGE)).stream()
-            .anyMatch(d -> !isPinned(d))
+    return !metadata.read(t -> new BlockQueries(t).deletions(START, 1)).isEmpty()
         || clock.getAsLong() - reportedByNs < 0;
-  }
-
-  private boolean isPinned(Deletion d) {
-    return pinned.test(d.row().inode(), d.row().queuedNs());
   }
 
   /** Processes one page of the deletion queue. */
   public void run(Topology topology) {
-    dropOrphan();
     if (clock.getAsLong() - fromNs < 0) {
       return;
     }
@@ -107,7 +86,7 @@ public final class BlockDeleter {
     Map<Long, List<Part>> perDisk = new HashMap<>();
     List<DeletionKey> withoutLiveDisks = new ArrayList<>();
     for (Deletion d : page) {
-      if (!isInProgress(d.key()) && !isPinned(d)) {
+      if (!isInProgress(d.key())) {
         plan(d.key(), topology, perDisk, withoutLiveDisks);
       }
     }
@@ -120,18 +99,6 @@ public final class BlockDeleter {
               .get()
               .thenAccept(safe ->
                   perDisk.forEach(safe ? this::send : (_, parts) -> taskCompleted(parts, false)));
-    }
-  }
-
-  private void dropOrphan() {
-    if (!orphan.isDone()) {
-      return; // do not propose faster than the log applies
-    }
-    OptionalLong inode = metadata.read(t -> new BlockQueries(t).orphan());
-    if (inode.isPresent()) {
-      for (int i = 0; i < ORPHAN_STEPS; i++) {
-        orphan = metadata.propose(new LogCommand.DropOrphan(inode.getAsLong()));
-      }
     }
   }
 

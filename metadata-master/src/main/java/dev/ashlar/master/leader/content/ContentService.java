@@ -83,7 +83,7 @@ public final class ContentService {
 
   /** Renews leases and pins before the read barrier, so that a stalled log does not expire them. */
   public void heard(Renew m) {
-    leases.renewKnown(m.client(), m.epochs(), NONE, NONE);
+    leases.renewKnown(m.client(), m.epochs());
     m.pins().forEach(pin -> pins.pin(pin.inode(), pin.version()));
   }
 
@@ -194,7 +194,7 @@ public final class ContentService {
     if (m.client() == 0) {
       return metadata.read(t -> new ExtentQueries(t, view, tokens).extents(m));
     }
-    leases.renew(m.client(), NONE, NONE, NONE);
+    leases.renew(m.client(), NONE);
     pins.beginOpen(m.inode());
     try {
       return metadata.read(t -> {
@@ -210,7 +210,7 @@ public final class ContentService {
   private MasterReply renew(Renew m) {
     m.pins().forEach(pin -> pins.pin(pin.inode(), pin.version()));
     return new MasterReply.Alive(
-        leases.renewHeld(m.client(), m.epochs(), NONE, NONE),
+        leases.renewHeld(m.client(), m.epochs()),
         metadata.read(t -> new SessionQueries(t).lapsedEpochs(m.epochs())),
         disksToReadLast.get());
   }

@@ -11,9 +11,7 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
-import dev.ashlar.protocol.message.ExtentCommand.CommitExtents;
 import dev.ashlar.protocol.message.ExtentCommand.SetFilePolicy;
-import dev.ashlar.protocol.message.PosixCommand;
 
 /** Adds the leader's choice of placement groups to commands that allocate new chunks. */
 public final class ExtentAllocations {
@@ -30,9 +28,6 @@ public final class ExtentAllocations {
               a.discardSlots(),
               a.reservation());
       case CommitFiles c -> c.withNext(placedIfPossible(c.next(), metadata, chooser));
-      case CommitExtents c -> c.withNext(placedIfPossible(c.next(), metadata, chooser));
-      case PosixCommand.CommitSmallFiles c ->
-          c.withNext(placedIfPossible(c.next(), metadata, chooser));
       case ExtentCommand.Transition t -> {
         try {
           var _ = placed(Allocation.of(t.change().policy(), 0, 1, true), chooser, true);

@@ -14,7 +14,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
-import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.master.state.tree.SnapshotCommands;
 import java.util.ArrayList;
@@ -113,11 +112,7 @@ public final class ReclaimPlanner {
     }
 
     void planRetired() {
-      // REWRITTEN_FILES is incomplete until the first usage count has finished.
-      Table queue =
-          UsageLedger.cursor(t) == UsageLedger.COUNTED
-              ? Table.REWRITTEN_FILES
-              : Table.RETIRED_EXTENTS;
+      Table queue = Table.REWRITTEN_FILES;
       for (int rows = 0; rows < ROWS_PER_CALL && t.reads().rows() < maxReads; ) {
         FileScan file = scan;
         if (file == null) {

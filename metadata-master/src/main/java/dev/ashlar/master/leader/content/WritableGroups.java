@@ -107,10 +107,6 @@ public final class WritableGroups {
     return new Detours(refresh(metadata.topology(), a.useReserve()), slowDisks, selector);
   }
 
-  synchronized boolean allDisksWritable(Policy policy, long[] groups) {
-    return placement(false).of(policy).allDisksWritable(groups);
-  }
-
   /**
    * Fails if a narrower code is safer, so that the client gets an offer of that code. Older clients
    * cannot follow an offer, and write to groups that crowd the remaining hosts.

@@ -34,7 +34,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class LeaseMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(LeaseMonitor.class);
-  private static final long MAX_PIN_AGE_MS = TimeUnit.DAYS.toMillis(10_000);
   private static final long SESSION_CHECK_NS = 60_000_000_000L;
   private static final int SESSIONS_PER_CHECK = 10_000;
   private static final int MAX_SESSIONS_PER_COMMAND = 256;
@@ -44,9 +43,6 @@ public final class LeaseMonitor {
 
   private static final int MAX_EXAMINED = 1_024;
 
-  /** The longest assumed delay of a client's message; clients retry for a minute. */
-  private static final long MAX_MESSAGE_DELAY_NS = 120_000_000_000L;
-
   private final Metadata metadata;
   private final LongSupplier clock;
 
@@ -54,7 +50,6 @@ public final class LeaseMonitor {
   private final long sessionNs;
   private final long beganNs;
   private final Map<Long, Long> leases = new HashMap<>();
-  private final LogClock logClock;
   private final ReadPins pins;
   private final StuckRecalls stuckRecalls;
   private final Map<Long, Long> clients = new HashMap<>();
@@ -66,13 +61,12 @@ public final class LeaseMonitor {
   private long sessionsCheckedNs;
   private long sessionCursor;
 
-  public LeaseMonitor(Metadata metadata, Timing timing, LongSupplier clock, LongSupplier wallNs) {
+  public LeaseMonitor(Metadata metadata, Timing timing, LongSupplier clock) {
     this.metadata = metadata;
     this.clock = clock;
 
     termNs = timing.leaseTimeout().toNanos();
     sessionNs = timing.sessionTimeout().toNanos();
-    logClock = new LogClock(termNs, clock, wallNs);
     pins = new ReadPins(termNs, clock);
     stuckRecalls = new StuckRecalls(metadata);
     beganNs = clock.getAsLong();
@@ -80,62 +74,36 @@ public final class LeaseMonitor {
     sessionsCheckedNs = beganNs;
   }
 
-  /**
-   * Renews a client's leases and inode pins. The epochs must be open and belong to the client.
-   *
-   * @param agesMs how long ago the client began to use each inode; older clients omit it
-   */
-  public synchronized void renew(long client, long[] epochs, long[] inodes, long[] agesMs) {
+  /** Renews a client's leases. The epochs must be open and belong to the client. */
+  public synchronized void renew(long client, long[] epochs) {
     long until = clock.getAsLong() + termNs;
     clients.put(client, clock.getAsLong());
     for (long epoch : epochs) {
       leases.put(epoch, until);
       lapsedNs.remove(epoch);
     }
-    for (int i = 0; i < inodes.length; i++) {
-      long ageMs = i < agesMs.length ? agesMs[i] : MAX_PIN_AGE_MS;
-      long agoNs =
-          MAX_MESSAGE_DELAY_NS
-              + TimeUnit.MILLISECONDS.toNanos(Math.clamp(ageMs, 0, MAX_PIN_AGE_MS));
-      pins.pinBlocks(inodes[i], logClock.before(agoNs));
-    }
   }
 
   /** Like {@link #renew}, after the read barrier. Returns the epochs that the client has lost. */
-  public long[] renewHeld(long client, long[] epochs, long[] inodes, long[] agesMs) {
+  public long[] renewHeld(long client, long[] epochs) {
     long[] lost = metadata.read(t -> new SessionQueries(t).lostEpochs(client, epochs));
     Arrays.sort(lost);
     long[] held = Arrays.stream(epochs).filter(e -> Arrays.binarySearch(lost, e) < 0).toArray();
-    renew(client, held, inodes, agesMs);
+    renew(client, held);
     return lost;
-  }
-
-  /** Pins a file whose layout a client is about to read. */
-  public synchronized void pinForRead(long client, long inode) {
-    clients.put(client, clock.getAsLong());
-    pins.pinBlocks(inode, logClock.before(0));
   }
 
   /**
    * Renews before the read barrier, so that a stalled log expires nothing. Ownership cannot be
-   * checked yet, so only leases that are already tracked are extended. Pins are renewed too.
+   * checked yet, so only leases that are already tracked are extended.
    */
-  public synchronized void renewKnown(long client, long[] epochs, long[] inodes, long[] agesMs) {
+  public synchronized void renewKnown(long client, long[] epochs) {
     long until = clock.getAsLong() + termNs;
     for (long epoch : epochs) {
       leases.computeIfPresent(epoch, (e, old) -> until);
       lapsedNs.remove(epoch);
     }
-    renew(client, new long[0], inodes, agesMs);
-  }
-
-  /**
-   * Whether a reader still needs blocks that a file has released.
-   *
-   * @param releasedNs the log time of the release
-   */
-  public synchronized boolean pinned(long inode, long releasedNs) {
-    return pins.keepsBlocks(inode, releasedNs);
+    renew(client, new long[0]);
   }
 
   public ReadPins pins() {

@@ -49,9 +49,6 @@ public final class SessionOwners {
     long client =
         switch (query) {
           case NodeRequest.Query m -> m.client();
-          case MasterRequest.KeepAlive m -> m.client();
-          case MasterRequest.GetLayout m -> m.client();
-          case MasterRequest.Open m -> m.client();
           case ExtentRequest.Renew m -> m.client();
           case ExtentRequest.GetExtents m -> m.client();
           case ExtentRequest.OpenExtents m -> m.client();

@@ -18,9 +18,7 @@ import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.state.tree.StoreGuard;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ExtentCommand.Move;
@@ -53,9 +51,6 @@ import org.jspecify.annotations.Nullable;
 public final class Relocation {
   private static final int PAGE = 1_024;
 
-  /** The most references to its source chunks that a leader accepts below level 4. */
-  private static final long MAX_UNBOUNDED_REFERENCES = 65_536;
-
   private final Changes c;
   private final Map<Integer, ChunkRow> targets;
   private final Map<Long, Boolean> writable = new HashMap<>();
@@ -69,20 +64,6 @@ public final class Relocation {
     this.targets = targets;
     this.movedBytes = movedBytes;
     this.cursor = cursor;
-  }
-
-  /** Keeps a relocation out of the log if the cluster would have to apply it in one long entry. */
-  public static void requireAffordable(Tables t, List<Move> moves) throws AshlarException {
-    if (t.level() < FeatureLevel.ENTRY_BUDGET) {
-      long references = 0;
-      for (Source source : bySource(moves).keySet()) {
-        ChunkEntry entry = t.chunkEntry(source.group, source.chunk);
-        references += entry == null || !entry.cloned() ? 0 : entry.references();
-      }
-      if (references > MAX_UNBOUNDED_REFERENCES) {
-        FeatureLevel.require(t.level(), FeatureLevel.ENTRY_BUDGET, "Moving heavily cloned data");
-      }
-    }
   }
 
   /**

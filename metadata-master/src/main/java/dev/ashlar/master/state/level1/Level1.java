@@ -5,33 +5,18 @@ import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.OldRows;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.SliceRow;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
-import java.util.List;
 
 /**
  * The entry point to the code for feature level 1, beside {@link OldCommits}. It changes and
- * migrates the rows of that level, and shows extent maps to its clients. Old log entries replay
- * through it, so its results must never change.
+ * migrates the rows of that level. Old log entries replay through it, so its results must never
+ * change.
  */
 public record Level1(Changes c) implements OldRows {
-  /** Supplies the addresses and token for reading a chunk, which only the leader knows. */
-  @FunctionalInterface
-  public interface Locator {
-    /**
-     * Locates the chunk at an index of a file.
-     *
-     * @param includeMissing whether to include blocks recorded as missing if too few others are
-     *     readable
-     */
-    ChunkPlace locate(int index, ChunkRow row, boolean includeMissing);
-  }
-
-  // Old commands, which old clients also send at later levels.
+  // Commands that only old log entries contain.
 
   public MasterReply allocate(long client, Command.Allocate m) {
     return new FixedChunkStaging(c).allocate(client, m);
@@ -92,33 +77,5 @@ public record Level1(Changes c) implements OldRows {
   @Override
   public void deleteContent(Attr file) {
     new FixedChunkFormat(c).delete(file);
-  }
-
-  // Files as level-1 clients see them.
-
-  /**
-   * Whether an allocation at this index extends the file's chunk instead of staging a new one.
-   *
-   * @param group the group for a new chunk; 0 if the leader has no better one
-   */
-  public static boolean extendsChunk(Tables t, long inode, int index, boolean fresh, long group) {
-    return FixedChunkStaging.base(t, inode, index, fresh, group) != null;
-  }
-
-  /** Returns up to {@code count} chunks of a file or pack, from index {@code first} on. */
-  public static MasterReply.Layout layout(
-      Tables t, Locator locator, long inode, int first, int count) {
-    return new FixedChunkLayouts(t, locator).layout(inode, first, count);
-  }
-
-  /** Returns up to {@code limit} chunks of a file for a scan, from index {@code first} on. */
-  public static List<ChunkPlace> scannedChunks(
-      Tables t, Locator locator, Attr file, int first, int limit) {
-    return new FixedChunkLayouts(t, locator).scanned(file, first, limit);
-  }
-
-  /** Whether this is the number of a migrated pack, which has no inode. */
-  public static boolean isMigratedPack(Tables t, long number) {
-    return FixedChunkLayouts.packChunk(t, number) != null;
   }
 }

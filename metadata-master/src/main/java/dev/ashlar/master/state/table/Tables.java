@@ -447,11 +447,6 @@ public class Tables {
     return keys(Table.CHUNKS.key(), limit).size();
   }
 
-  /** Whether some of a file's content still has the format of level 1. */
-  public final boolean hasUnmigratedContent(long inode) {
-    return slice(inode) != null || !keys(Table.CHUNKS.key(inode), 1).isEmpty();
-  }
-
   public final boolean hasRetiredExtents(long inode) {
     return !keys(Table.RETIRED_EXTENTS.key(inode), 1).isEmpty();
   }

@@ -39,7 +39,7 @@ final class LeaseMonitorTest {
   private long seq;
 
   private LeaseMonitor fresh() {
-    return new LeaseMonitor(metadata, TIMING, () -> now, () -> wall);
+    return new LeaseMonitor(metadata, TIMING, () -> now);
   }
 
   @BeforeEach
@@ -63,6 +63,12 @@ final class LeaseMonitorTest {
     return metadata.read(t -> new SessionQueries(t).lostEpochs(7, new long[] {epoch})).length == 0;
   }
 
+  private boolean isPinned(long inode) {
+    leases.pins().expire();
+    long[] versions = leases.pins().versions(inode);
+    return versions == null || versions.length > 0;
+  }
+
   private void pass(long seconds) {
     for (long i = 0; i < seconds; i++) {
       now += SECOND;
@@ -75,7 +81,7 @@ final class LeaseMonitorTest {
     long epoch = lease("f");
     pass(14);
     assertTrue(open(epoch));
-    leases.renew(7, new long[] {epoch}, new long[0], new long[0]);
+    leases.renew(7, new long[] {epoch});
     pass(14);
     assertTrue(open(epoch));
     pass(2);
@@ -97,12 +103,13 @@ final class LeaseMonitorTest {
   void pausedLeaderExpiresNoLeases() throws Exception {
     long epoch = lease("f");
     leases.run(() -> false, wall / 1_000_000);
-    leases.renew(7, new long[] {epoch}, new long[] {5}, new long[] {0});
+    leases.renew(7, new long[] {epoch});
+    leases.pins().pin(5, 1);
     now += 100 * SECOND;
     leases.paused(100 * SECOND);
     pass(14);
     assertTrue(open(epoch));
-    assertTrue(leases.pinned(5, wall));
+    assertTrue(isPinned(5));
   }
 
   /** The leases' owners cannot be looked up during a stall, but renewals still count. */
@@ -111,63 +118,28 @@ final class LeaseMonitorTest {
     long epoch = lease("f");
     leases.run(() -> false, wall / 1_000_000);
     for (int i = 0; i < 3; i++) {
-      leases.renewKnown(7, new long[] {epoch, 12345}, new long[] {5}, new long[] {0});
+      leases.renewKnown(7, new long[] {epoch, 12345});
+      leases.pins().pin(5, 1);
       pass(14);
     }
     assertTrue(open(epoch));
-    assertTrue(leases.pinned(5, wall));
+    assertTrue(isPinned(5));
     pass(2);
     assertFalse(open(epoch));
   }
 
   @Test
   void aPinLastsATermUnlessRenewed() {
-    renew(5, 0);
-    assertTrue(leases.pinned(5, wall));
-    assertFalse(leases.pinned(6, wall));
+    pass(15); // until a new leader knows all pins
+    leases.pins().pin(5, 1);
+    assertTrue(isPinned(5));
+    assertFalse(isPinned(6));
     pass(14);
-    renew(5, 0);
+    leases.pins().pin(5, 1);
     pass(14);
-    assertTrue(leases.pinned(5, wall));
+    assertTrue(isPinned(5));
     pass(1);
-    assertFalse(leases.pinned(5, wall));
-  }
-
-  /** Otherwise, a file that is read again and again would keep all its old versions. */
-  @Test
-  void pinDoesNotHoldDataDeletedBeforeIt() {
-    long minute = 60 * SECOND;
-    wall = 1000 * SECOND;
-    pass(16); // until pins from an earlier leader have expired
-    leases.pinForRead(7, 5);
-    assertTrue(leases.pinned(5, wall));
-    assertFalse(leases.pinned(5, wall - 2 * minute));
-    long lost = wall + SECOND;
-    for (int i = 0; i < 30; i++) {
-      assertTrue(leases.pinned(5, lost), "It is still read");
-      second(10);
-      renew(5, 10_000L * (i + 1));
-    }
-    for (int i = 0; i < 30; i++) {
-      second(5);
-      leases.pinForRead(7, 5);
-      second(5);
-      renew(5, 5_000);
-    }
-    assertFalse(leases.pinned(5, lost), "Who reads now came later");
-    assertTrue(leases.pinned(5, wall));
-    leases = fresh();
-    renew(5, 5_000);
-    assertTrue(leases.pinned(5, lost), "An earlier leader may have known since when");
-  }
-
-  private void second(int seconds) {
-    pass(seconds);
-    wall += seconds * SECOND;
-  }
-
-  private void renew(long inode, long ageMs) {
-    leases.renew(7, new long[0], new long[] {inode}, new long[] {ageMs});
+    assertFalse(isPinned(5));
   }
 
   /** A renewal may arrive after a pause has ended, but before it is detected. */
@@ -176,18 +148,19 @@ final class LeaseMonitorTest {
     long epoch = lease("f");
     leases.run(() -> false, wall / 1_000_000);
     now += 3600 * SECOND;
-    leases.renew(7, new long[] {epoch}, new long[] {5}, new long[] {0});
+    leases.renew(7, new long[] {epoch});
+    leases.pins().pin(5, 1);
     leases.paused(3600 * SECOND);
     pass(17);
     assertFalse(open(epoch));
-    assertFalse(leases.pinned(5, wall));
+    assertFalse(isPinned(5));
   }
 
   @Test
   void aClientThatIsIdleForLongIsForgottenAndOneThatOnlyReadsIsNot() throws Exception {
     assertEquals(1, sessions());
     for (int minute = 0; minute < 70; minute++) {
-      leases.renew(7, new long[0], new long[0], new long[0]);
+      leases.renew(7, new long[0]);
       pass(60);
       wall += 60 * SECOND;
     }
@@ -220,7 +193,7 @@ final class LeaseMonitorTest {
         metadata.proposeAndWait(new PosixLogCommand.RecallDelegation(end));
       }
       for (int i = 0; i < 6; i++) {
-        leases.renew(7, new long[] {lease}, new long[0], new long[0]);
+        leases.renew(7, new long[] {lease});
         pass(10);
       }
     }

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import java.util.ArrayList;
@@ -116,8 +118,8 @@ final class NameModel {
     if (choice < 7) {
       next.put(fresh, "0");
       next.put(file, "0");
-      return new Command.CommitPack(
-          0, 0, List.of(), List.of(empty(fresh), empty(file)), List.of(), false, new long[0]);
+      return new CommitFiles(
+          0, 0, 0, List.of(), List.of(empty(fresh), empty(file)), ExtentCommand.Allocation.NONE);
     }
     if (choice < 9) {
       long size = random.nextInt(1_000_000);
@@ -141,12 +143,28 @@ final class NameModel {
     String name = files.isEmpty() || random.nextBoolean() ? fresh() : any(files);
     long size = random.nextInt(1_000_000);
     next.put(name, Long.toString(size));
-    return new Command.Commit(
-        inode, epoch, List.of(), size, 1, new Command.Link(Attr.ROOT, name, true), true);
+    return new CommitFiles(
+        inode,
+        epoch,
+        0,
+        List.of(),
+        List.of(
+            new CommitFiles.File(
+                new CommitFiles.Leased(inode, epoch, ExtentCommand.LATEST, true),
+                List.of(),
+                size,
+                1,
+                CommitFiles.Name.of(Attr.ROOT, name, true))),
+        ExtentCommand.Allocation.NONE);
   }
 
-  private static Command.PackedFile empty(String name) {
-    return new Command.PackedFile(new Command.Link(Attr.ROOT, name, true), 0644, 0, 0, "", 0, 0, 1);
+  private static CommitFiles.File empty(String name) {
+    return new CommitFiles.File(
+        new CommitFiles.Created(0644, 0, 0, ""),
+        List.of(),
+        0,
+        1,
+        CommitFiles.Name.of(Attr.ROOT, name, true));
   }
 
   private String fresh() {
