@@ -21,8 +21,8 @@ import dev.ashlar.host.server.ChunkServerCommand;
 import dev.ashlar.maintenance.ArchiveWaits;
 import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.master.backup.BackupFile;
+import dev.ashlar.master.backup.OldBackups;
 import dev.ashlar.master.backup.RestoredDirectory;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.RecoveryReply;
@@ -221,11 +221,10 @@ public final class MetadataCommand extends CompoundCommand {
     BackupFile.Pages pages =
         page -> fs.admin().recovery(new RecoveryRequest.ReadBackup(id, page), BackupPage.class);
     BackupInfo info = BackupFile.write(file, pages.reporting(progress::bytes));
-    if (info.featureLevel() >= FeatureLevel.PINNED_BACKUPS) {
-      var _ =
-          fs.admin()
-              .recovery(new RecoveryRequest.PinBackup(id, pin.toMillis()), MasterReply.Done.class);
-    }
+
+    var _ =
+        fs.admin()
+            .recovery(new RecoveryRequest.PinBackup(id, pin.toMillis()), MasterReply.Done.class);
     return info;
   }
 
@@ -299,10 +298,10 @@ public final class MetadataCommand extends CompoundCommand {
     out.println(NEXT_STEPS);
     out.println(
         "Files, S3 versions and snapshots that were created after this backup are lost, even locked ones. Later locks on older ones "
-            + (info.featureLevel() < FeatureLevel.BUCKET_HISTORY
+            + (OldBackups.losesLaterLocks(info)
                 ? "are lost too: set them again."
                 : "come back from the disks."));
-    if (info.featureLevel() < FeatureLevel.RECOVERY_NOTES) {
+    if (OldBackups.losesLaterRevocations(info)) {
       out.println(
           "Revoke again the certificates, and remove again the S3 keys, that were invalidated after this backup.");
     }

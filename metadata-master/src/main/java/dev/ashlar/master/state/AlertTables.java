@@ -6,7 +6,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.internal.Event;
 import dev.ashlar.protocol.internal.EventFilter;
@@ -156,13 +155,10 @@ public record AlertTables(Tables tables) {
 
   /** The name that an admin has given the cluster, or an empty string. */
   public String clusterName() {
-    return tables.level() < FeatureLevel.CLUSTER_NAME
-        ? ""
-        : tables.getOrDefault(Name.class, Table.CLUSTER_NAME.key(), new Name("")).name;
+    return tables.getOrDefault(Name.class, Table.CLUSTER_NAME.key(), new Name("")).name;
   }
 
   static void apply(Changes c, AlertCommand command) {
-    c.requireLevel(FeatureLevel.EVENTS, "Recording events");
     AlertTables alerts = new AlertTables(c);
     switch (command) {
       case AlertCommand.AppendEvents m -> {
@@ -180,10 +176,7 @@ public record AlertTables(Tables tables) {
         store(c, new TargetRow(row.target, last, m.timeMs()));
       }
       case AlertCommand.Acknowledge m -> alerts.acknowledge(c, m.acknowledgement(), m.undo());
-      case AlertCommand.NameCluster m -> {
-        c.requireLevel(FeatureLevel.CLUSTER_NAME, "Naming the cluster");
-        c.put(Table.CLUSTER_NAME.key(), new Name(m.name()));
-      }
+      case AlertCommand.NameCluster m -> c.put(Table.CLUSTER_NAME.key(), new Name(m.name()));
     }
   }
 

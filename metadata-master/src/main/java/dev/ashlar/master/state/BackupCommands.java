@@ -8,11 +8,11 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.RecoveryReply.DiskBackup;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import java.util.List;
@@ -34,7 +34,6 @@ public record BackupCommands(Changes c) {
   }
 
   void apply(BackupLogCommand command) {
-    c.requireLevel(FeatureLevel.PINNED_BACKUPS, "Pinning the data of a backup");
     switch (command) {
       case BackupLogCommand.BeginPin m -> begin(m);
       case BackupLogCommand.RenewPin m ->
@@ -47,11 +46,11 @@ public record BackupCommands(Changes c) {
       case BackupLogCommand.EndPin m -> find(m.backup()).ifPresent(this::end);
       case BackupLogCommand.ReleasePin m -> release(m.backup());
       case BackupLogCommand.Keep m -> keep(m.request());
-      case BackupLogCommand.DropDiskBackups m -> {
-        c.requireLevel(FeatureLevel.ARCHIVE_ONLY, "Dropping the backups on the disks");
-        dropStored(
-            stored(c).stream().filter(backup -> backup.info().index() >= m.beforeIndex()).count());
-      }
+      case BackupLogCommand.DropDiskBackups m ->
+          dropStored(
+              stored(c).stream()
+                  .filter(backup -> backup.info().index() >= m.beforeIndex())
+                  .count());
     }
   }
 
@@ -90,7 +89,7 @@ public record BackupCommands(Changes c) {
   }
 
   private void release(long backup) {
-    c.requireLevel(FeatureLevel.PIN_RELEASES, "Recording the release of a pin");
+    c.requireLevel(OldLevel.PIN_RELEASES, "Recording the release of a pin");
     find(backup)
         .ifPresent(pin -> {
           c.put(Table.PIN_RELEASE.key(), pin.releasedAt(c.nowNs()));

@@ -3,6 +3,7 @@ package dev.ashlar.master.state;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
@@ -12,7 +13,6 @@ import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.master.state.table.Rows.TokenKeyRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -87,12 +87,11 @@ record ClusterCommands(Changes c) {
   }
 
   void updateLedger(LogCommand.UpdateLedger m) {
-    c.requireLevel(FeatureLevel.DISK_LEDGER, "Recording drives");
     m.rows().forEach(row -> c.put(Table.DISK_LEDGER.key(row.disk()), row));
     for (long disk : m.removed()) {
       c.delete(Table.DISK_LEDGER.key(disk));
       c.delete(Table.DISK_REPAIRS.key(disk));
-      if (c.has(FeatureLevel.DISK_RECORDS)) {
+      if (c.has(OldLevel.DISK_RECORDS)) {
         c.delete(Table.DISK_ERRORS.key(disk));
         c.delete(Table.SMART_ACCEPTANCES.key(disk));
       }
@@ -100,7 +99,6 @@ record ClusterCommands(Changes c) {
   }
 
   void setPeakCapacity(LogCommand.SetPeakCapacity m) {
-    c.requireLevel(FeatureLevel.CLIENT_SHARE, "Recording the capacity");
     c.put(Table.PEAK_CAPACITY.key(), m.peak());
   }
 

@@ -15,7 +15,6 @@ import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
@@ -68,7 +67,6 @@ public final class Continuations {
    * Does one step of the owner's oldest continuation. After the last, returns the owner's reply.
    */
   static Message step(Changes c) {
-    c.requireLevel(FeatureLevel.ENTRY_BUDGET, "Continuing a command");
     Continuation.Owner owner = c.owner();
     byte[] replyKey = Table.REPLIES.key(owner.client(), owner.seq());
     Message reply = null;

@@ -7,7 +7,6 @@ import dev.ashlar.master.state.table.DiskErrorRow;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.SmartAcceptanceRow;
 import dev.ashlar.master.state.table.SmartAcceptanceRow.Accepted;
-import dev.ashlar.protocol.FeatureLevel;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -17,7 +16,6 @@ import java.util.stream.Collectors;
 /** Applies each {@link DiskRecordCommand}. */
 record DiskRecordCommands(Changes c) {
   void apply(DiskRecordCommand command) {
-    c.requireLevel(FeatureLevel.DISK_RECORDS, "Recording the errors of disks");
     long nowMs = c.nowNs() / 1_000_000;
     switch (command) {
       case DiskRecordCommand.BlocksDamaged m -> damaged(m, nowMs);

@@ -11,7 +11,6 @@ import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
@@ -45,7 +44,6 @@ public final class GroupDigests {
   }
 
   static Message compute(Changes c, LogCommand.ComputeDigests m) {
-    c.requireLevel(FeatureLevel.JOURNAL, "Storing digests");
     QueryLimits.require(m.rows(), QueryLimits.MAX_ENTRIES);
     GroupRow group = c.group(m.group());
     if (group == null) {

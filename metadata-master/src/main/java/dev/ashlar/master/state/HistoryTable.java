@@ -3,12 +3,12 @@ package dev.ashlar.master.state;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.RecordCodec;
 import java.util.Optional;
@@ -93,9 +93,6 @@ public record HistoryTable(Tables tables) {
   /** The present point; empty until this leader's first checkpoint is applied. */
   public Optional<Stamp> stamp(long leader) {
     long nextChunk = tables.cluster().nextChunk();
-    if (tables.level() == FeatureLevel.INITIAL) {
-      return Optional.of(new Stamp(0, 0, nextChunk, groupChanges()));
-    }
     long checkpoint = checkpoints(leader);
     return checkpoint == 0
         ? Optional.empty()
@@ -109,7 +106,7 @@ public record HistoryTable(Tables tables) {
     }
     return stamp.nextChunk <= tables.cluster().nextChunk()
         && stamp.checkpoint <= checkpoints(stamp.leader)
-        && (tables.level() > FeatureLevel.INITIAL || stamp.groupChanges <= groupChanges());
+        && (tables.level() > OldLevel.INITIAL || stamp.groupChanges <= groupChanges());
   }
 
   /**
@@ -132,7 +129,6 @@ public record HistoryTable(Tables tables) {
   }
 
   static void apply(Changes c, HistoryCommand command) {
-    c.requireLevel(FeatureLevel.EXTENTS, "Recording the metadata history");
     HistoryTable history = new HistoryTable(c);
     RecoveryRow row = history.recovery();
     switch (command) {

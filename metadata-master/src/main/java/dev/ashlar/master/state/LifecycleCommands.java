@@ -19,7 +19,6 @@ final class LifecycleCommands {
   private LifecycleCommands() {}
 
   static void setModes(Changes changes, LogCommand.SetModes command) {
-    changes.requireLevel(FeatureLevel.EXTENTS, "Managing servers and disks");
     command.servers().forEach(row -> Inodes.validName(changes, row.server()));
     command.servers().forEach(row -> store(changes, row));
     for (DiskModeRow row : command.disks()) {

@@ -26,6 +26,7 @@ import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.posix.PosixCommands;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
@@ -38,7 +39,6 @@ import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.master.state.tree.SnapshotSets;
 import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.master.store.WriteTxn;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -222,9 +222,9 @@ public final class MetadataState {
   }
 
   private static void raiseLevel(Changes c, int level) {
-    boolean hadRoles = c.has(FeatureLevel.REPLICA_ROLES);
+    boolean hadRoles = c.has(OldLevel.REPLICA_ROLES);
     c.raiseLevel(level);
-    if (!hadRoles && c.has(FeatureLevel.REPLICA_ROLES)) {
+    if (!hadRoles && c.has(OldLevel.REPLICA_ROLES)) {
       new ReplicaRoles(c).adopt();
     }
   }
@@ -238,16 +238,10 @@ public final class MetadataState {
       case LogCommand.InitCluster m -> cluster.init(m);
       case ContentLogCommand.InitAtLevel m -> cluster.init(m);
       case ContentLogCommand.RaiseLevel m -> raiseLevel(c, m.level());
-      case ContentLogCommand.Migrate m -> {
-        c.requireLevel(FeatureLevel.EXTENTS, "Migration");
-        new Level1(c).migrateStep(m.rows());
-      }
+      case ContentLogCommand.Migrate m -> new Level1(c).migrateStep(m.rows());
       case ContentLogCommand.ReclaimExtents m -> m.batches().forEach(new Reclamation(c)::reclaim);
       case ContentLogCommand.PurgeFiles m -> new Reclamation(c).purge(m.inodes());
-      case ContentLogCommand.CountUsage _ -> {
-        c.requireLevel(FeatureLevel.QUOTAS, "Counting usage");
-        UsageLedger.countMore(c);
-      }
+      case ContentLogCommand.CountUsage _ -> UsageLedger.countMore(c);
       case ContentLogCommand.RetainFiles m -> m.files().forEach(new SnapshotCommands(c)::retain);
       case ContentLogCommand.RetireDeleted m -> new Reclamation(c).retire(m.inodes());
       case ContentLogCommand.KeepOrigins m -> new Reclamation(c).keepOrigins(m.frozenFiles());
@@ -270,10 +264,7 @@ public final class MetadataState {
       case LogCommand.RegisterServer m -> cluster.registerServer(m);
       case LogCommand.RegisterDisk m -> cluster.registerDisk(m);
       case LogCommand.SetDiskState m -> cluster.setDiskState(m);
-      case LogCommand.SetDiskSite m -> {
-        c.requireLevel(FeatureLevel.EXTENTS, "Recording a mount point");
-        c.put(m.site().key(), m.site());
-      }
+      case LogCommand.SetDiskSite m -> c.put(m.site().key(), m.site());
       case LogCommand.UpdateLedger m -> cluster.updateLedger(m);
       case DiskRecordCommand m -> new DiskRecordCommands(c).apply(m);
       case LogCommand.AddTokenKey m -> cluster.addTokenKey(m);

@@ -12,13 +12,13 @@ import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Rows.SessionRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.SnapshotFence;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
@@ -184,7 +184,7 @@ final class Sessions {
 
   /** Deletes acknowledged replies. Any beyond the limit go with later commands or the session. */
   private static void forget(Changes c, long client, long below) {
-    int limit = c.has(FeatureLevel.ENTRY_BUDGET) ? MAX_FORGOTTEN : Integer.MAX_VALUE;
+    int limit = c.has(OldLevel.ENTRY_BUDGET) ? MAX_FORGOTTEN : Integer.MAX_VALUE;
     c.keysBetween(Table.REPLIES.key(client), Table.REPLIES.key(client, below), limit)
         .forEach(c::delete);
   }

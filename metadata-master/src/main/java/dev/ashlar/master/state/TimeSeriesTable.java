@@ -3,7 +3,6 @@ package dev.ashlar.master.state;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.capacity.HistoryPeriod;
 import dev.ashlar.protocol.internal.capacity.HistoryPoint;
 import java.util.Comparator;
@@ -36,7 +35,6 @@ public record TimeSeriesTable(Tables tables) {
 
   /** Skips the points that are stored already, so that the leader can repeat a command. */
   static void append(Changes c, List<HistoryPoint> points) {
-    c.requireLevel(FeatureLevel.CLUSTER_HISTORY, "Recording the cluster's history");
     TimeSeriesTable table = new TimeSeriesTable(c);
     for (HistoryPoint point : points) {
       if (table.contains(point)) {

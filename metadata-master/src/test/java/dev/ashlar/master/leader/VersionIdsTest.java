@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.leader.BucketFixture.Listed;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
@@ -22,7 +23,7 @@ import org.junit.jupiter.api.Test;
 
 /** Each version of a key has its own id, whatever mounts and file commands do in the bucket. */
 class VersionIdsTest {
-  private static final int LEVEL_5 = FeatureLevel.OBJECT_VERSIONS;
+  private static final int LEVEL_5 = OldLevel.OBJECT_VERSIONS;
 
   private BucketFixture b;
   private long oldNull;

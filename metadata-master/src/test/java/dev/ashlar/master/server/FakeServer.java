@@ -1,6 +1,7 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.DiskCondition;
 import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.message.MasterReply.Orders;
@@ -74,7 +75,11 @@ public final class FakeServer {
             4,
             ++beats,
             tasks.stream().mapToLong(Task::id).toArray(),
-            boot);
+            boot,
+            FeatureLevel.LATEST,
+            "",
+            List.of(),
+            List.of());
     results.clear();
     bad.clear();
     return h;

@@ -2,7 +2,6 @@ package dev.ashlar.master.state;
 
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
@@ -16,9 +15,6 @@ class BreakLeaseTest {
   @Test
   void fencesTheHolderAndAdmitsAnotherWriter() {
     Command command = new Command.BreakLease(inode, "", new byte[0]);
-    StateFixture old =
-        new StateFixture(new MemoryStore(), "mirror-2", FeatureLevel.JOURNAL).withGroup();
-    StateFixture.refused(ErrorCode.UNSUPPORTED_VERSION, old.ask(command));
 
     StateFixture.done(w.ask(command));
     StateFixture.refused(ErrorCode.LEASE_LOST, w.commit(file, 0, false));

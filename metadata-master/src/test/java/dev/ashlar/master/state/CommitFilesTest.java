@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -238,11 +237,5 @@ final class CommitFilesTest {
         w.ask(
             new ExtentCommand.AllocateChunks(
                 commit.inode(), commit.epoch(), ExtentCommand.Allocation.NONE, new int[0])));
-  }
-
-  @Test
-  void olderLevelsRefuseIt() {
-    w.raiseLevel(FeatureLevel.EXTENTS);
-    assertEquals(ErrorCode.UNSUPPORTED_VERSION, put(Route.PACK, name("f", Condition.ANY)));
   }
 }

@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -57,12 +56,5 @@ class DetachTest {
       assertFalse(removeFence());
     }
     StateFixture.done(w.ask(detach(link, WRITER)));
-  }
-
-  @Test
-  void needsLevel5() {
-    StateFixture old =
-        new StateFixture(new MemoryStore(), "mirror-2", FeatureLevel.SNAPSHOTS).withGroup();
-    StateFixture.refused(ErrorCode.UNSUPPORTED_VERSION, old.ask(detach(1)));
   }
 }

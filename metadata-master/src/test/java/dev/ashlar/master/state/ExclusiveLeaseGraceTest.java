@@ -6,6 +6,7 @@ import static dev.ashlar.master.state.StateFixture.refused;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -98,7 +99,7 @@ final class ExclusiveLeaseGraceTest {
 
   @Test
   void olderLevelGivesNoGrace() {
-    write(FeatureLevel.EXCLUSIVE_LEASE_GRACE - 1);
+    write(OldLevel.EXCLUSIVE_LEASE_GRACE - 1);
     w.apply(new PosixLogCommand.Lapse(hold(WRITER)));
     assertEquals(0, sharedClientLease());
     refused(ErrorCode.LEASE_LOST, w.client(OTHER, new Command.AcquireLease(inode)));

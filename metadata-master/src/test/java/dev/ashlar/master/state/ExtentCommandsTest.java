@@ -8,19 +8,18 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.query.ExtentQueries;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.StoreException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
@@ -45,7 +44,6 @@ import dev.ashlar.protocol.message.ExtentRequest.ListChunkCandidates;
 import dev.ashlar.protocol.message.ExtentRequest.ListFileCandidates;
 import dev.ashlar.protocol.message.ExtentRequest.Pin;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -138,12 +136,6 @@ final class ExtentCommandsTest {
   }
 
   @Test
-  void level1NamesTheUpgradeCommand() {
-    assertTrue(
-        x.ask(Failure.class, new SetFilePolicy(inode, CODED)).detail().contains("ashlar upgrade"));
-  }
-
-  @Test
   void aLevel1ProgramCannotReadAnUpgradedStore() {
     Supplier<ClusterRow> level1Read =
         () -> w.tables(t -> t.get(ClusterRow.class, Table.CLUSTER.key()));
@@ -176,7 +168,7 @@ final class ExtentCommandsTest {
 
   @Test
   void partsBecomeVisibleTogetherAndTheCommitStagesTheNextChunk() {
-    w.raiseLevel(FeatureLevel.EXTENTS); // later levels commit parts in steps
+    w.raiseLevel(OldLevel.EXTENTS); // later levels commit parts in steps
 
     long[] units = x.units(2);
     StateFixture.done(

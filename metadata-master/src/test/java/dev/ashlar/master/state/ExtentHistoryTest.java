@@ -5,12 +5,12 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
@@ -109,7 +109,7 @@ final class ExtentHistoryTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {FeatureLevel.JOURNAL, FeatureLevel.ENTRY_BUDGET})
+  @ValueSource(ints = {OldLevel.JOURNAL, OldLevel.ENTRY_BUDGET})
   void recordedEntriesGiveTheirRecordedResults(int level) throws Exception {
     try (MemoryStore store = new MemoryStore();
         WriteTxn txn = store.write()) {
@@ -309,7 +309,7 @@ final class ExtentHistoryTest {
   }
 
   private boolean hasCommitFiles() {
-    return w.tables(Tables::level) >= FeatureLevel.ENTRY_BUDGET;
+    return w.tables(Tables::level) >= OldLevel.ENTRY_BUDGET;
   }
 
   /**

@@ -1,14 +1,15 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.master.migration.Migration;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.leader.content.ReclaimPlanner;
 import dev.ashlar.master.leader.lease.ReadPins;
+import dev.ashlar.master.migration.Migration;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.query.ExtentQueries;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.ReadTxn;
@@ -57,7 +58,7 @@ final class ExtentWorld implements AutoCloseable {
   private long lastUnit;
 
   ExtentWorld(KeyValueStore store) {
-    w = new StateFixture(store, MIRROR, FeatureLevel.INITIAL).withGroup();
+    w = new StateFixture(store, MIRROR, OldLevel.INITIAL).withGroup();
     w.servers(3, 1);
     StateFixture.done(w.apply(new LogCommand.CreateGroup(CODED, new long[] {100, 101, 102})));
     failOver();

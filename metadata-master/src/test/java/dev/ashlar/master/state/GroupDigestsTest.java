@@ -7,12 +7,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.query.BlockReportChecker;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.table.DigestRow;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.BlockKey;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
@@ -30,7 +30,7 @@ final class GroupDigestsTest {
   private static final int WIDTH = 5;
 
   private final StateFixture w =
-      new StateFixture(new MemoryStore(), "rs-3-2", FeatureLevel.INITIAL).withGroup();
+      new StateFixture(new MemoryStore(), "rs-3-2", OldLevel.INITIAL).withGroup();
   private final List<String> names = new ArrayList<>();
 
   @ParameterizedTest
@@ -43,7 +43,7 @@ final class GroupDigestsTest {
     for (int step = 0; step < 400; step++) {
       if (step == 60) {
         assertNull(w.tables(t -> DigestRow.read(t, 1)), "earlier levels store none");
-        w.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.JOURNAL));
+        w.apply(new ContentLogCommand.RaiseLevel(OldLevel.JOURNAL));
       }
       change(random, "f" + step);
       if (step >= 60) {
@@ -87,7 +87,11 @@ final class GroupDigestsTest {
         w.apply(new LogCommand.BlocksRebuilt(all));
         w.apply(new LogCommand.FinishReplacement(1, group.epoch(), i));
       }
-      default -> w.apply(new ContentLogCommand.Migrate(1));
+      default -> {
+        if (w.tables(Tables::level) > OldLevel.INITIAL) {
+          w.apply(new ContentLogCommand.Migrate(1));
+        }
+      }
     }
   }
 
@@ -116,7 +120,7 @@ final class GroupDigestsTest {
 
   @Test
   void aNewGroupHasDigestsAtOnce() {
-    w.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.JOURNAL));
+    w.apply(new ContentLogCommand.RaiseLevel(OldLevel.JOURNAL));
     long group = w.group(w.firstDisks());
     w.file(Attr.ROOT, "f", 3, group);
     GroupDigest scanned = w.tables(t -> new BlockReportChecker(t).digest(102, group));

@@ -5,11 +5,11 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.state.HistoryTable.Stamp;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.MasterReply;
 import org.junit.jupiter.api.Test;
 
@@ -27,7 +27,7 @@ final class HistoryTableTest {
     apply(
         store,
         new ContentLogCommand.InitAtLevel(
-            new LogCommand.InitCluster(5, "rs-2-1", 1, new byte[32]), FeatureLevel.EXTENTS));
+            new LogCommand.InitCluster(5, "rs-2-1", 1, new byte[32]), OldLevel.EXTENTS));
     for (long leader : checkpointsByLeader) {
       apply(store, new HistoryCommand.Checkpoint(leader));
     }
@@ -70,7 +70,7 @@ final class HistoryTableTest {
   @Test
   void firstFeatureLevelComparesChunkIdsAndGroupChanges() {
     MemoryStore store = new MemoryStore();
-    assertTrue(covers(store, stamp(store, 1)));
+    assertTrue(covers(store, new Stamp(0, 0, 1, 0)));
     assertFalse(covers(store, new Stamp(0, 0, 2, 0)));
     assertFalse(covers(store, new Stamp(0, 0, 1, 1)));
   }

@@ -6,12 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import java.util.List;
@@ -29,7 +29,7 @@ final class Level1ReplayTest {
       RecordedLog.replay("1", state, txn);
       Map<Long, List<ExtentRow>> before = extents(txn);
       assertTrue(new Tables(txn).unmigratedChunks(10) > 5);
-      state.apply(txn, new ContentLogCommand.RaiseLevel(FeatureLevel.EXTENTS), 0);
+      state.apply(txn, new ContentLogCommand.RaiseLevel(OldLevel.EXTENTS), 0);
       while (new Tables(txn).unmigratedChunks(1) > 0) {
         state.apply(txn, new ContentLogCommand.Migrate(2), 0);
         Invariants.check(txn);

@@ -13,6 +13,7 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.LossRow.Remains;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.BlockKey;
@@ -41,12 +42,12 @@ final class LossRowTest {
 
   private final TestView view = new TestView();
   private final StateFixture world =
-      new StateFixture(new MemoryStore(), "rs-2-1", FeatureLevel.INITIAL).withGroup();
+      new StateFixture(new MemoryStore(), "rs-2-1", OldLevel.INITIAL).withGroup();
   private final ChunkRow chunk = world.chunk(world.file(Attr.ROOT, "file", 1, 1), 0);
 
   @BeforeEach
   void raiseLevel() {
-    world.raiseLevel(FeatureLevel.SALVAGE);
+    world.raiseLevel(FeatureLevel.PREVIOUS);
     world.settle();
   }
 
@@ -126,9 +127,9 @@ final class LossRowTest {
   @Test
   void aMirrorsCopyThatCatchesUpLeavesTheRepairedOneInPlace() {
     try (StateFixture mirror =
-        new StateFixture(new MemoryStore(), "mirror-2", FeatureLevel.INITIAL).withGroup()) {
+        new StateFixture(new MemoryStore(), "mirror-2", OldLevel.INITIAL).withGroup()) {
       long file = mirror.file(Attr.ROOT, "file", 1, 1);
-      mirror.raiseLevel(FeatureLevel.SALVAGE);
+      mirror.raiseLevel(FeatureLevel.PREVIOUS);
       mirror.settle();
       ChunkRow row = mirror.chunk(file, 0);
       salvaged(mirror, row, 0, 2);
@@ -208,10 +209,10 @@ final class LossRowTest {
   @Test
   void everyOpenLossIsRetriedInItsTurn() {
     try (StateFixture many =
-        new StateFixture(new MemoryStore(), "mirror-2", FeatureLevel.INITIAL).withGroup()) {
+        new StateFixture(new MemoryStore(), "mirror-2", OldLevel.INITIAL).withGroup()) {
       long file = many.file(Attr.ROOT, "file", 120, 1);
       List<ChunkRow> rows = IntStream.range(0, 120).mapToObj(i -> many.chunk(file, i)).toList();
-      many.raiseLevel(FeatureLevel.SALVAGE);
+      many.raiseLevel(FeatureLevel.PREVIOUS);
       many.settle();
       for (ChunkRow row : rows) {
         salvaged(many, row, 0, 1);

@@ -8,10 +8,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.MovePlanner;
 import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
-import dev.ashlar.protocol.FeatureLevel;
 import java.util.HexFormat;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
@@ -66,12 +66,12 @@ final class NominalCapacityTest {
 
   @Test
   void diskThatFailedLongBeforeTheUpgradeIsNotMissing() throws AshlarException {
-    PlannedCluster c = new PlannedCluster("rs-4-2", FeatureLevel.CLIENT_SHARE - 1).withHosts(3, 3);
+    PlannedCluster c = new PlannedCluster("rs-4-2", OldLevel.CLIENT_SHARE - 1).withHosts(3, 3);
     c.write(10);
     c.fail("disk", Health.LOST);
     c.addDisks("h1", "", 1, 4 * PlannedCluster.GIB);
     c.settle();
-    c.world.raiseLevel(FeatureLevel.CLIENT_SHARE);
+    c.world.raiseLevel(OldLevel.CLIENT_SHARE);
     c.settle();
     assertFalse(c.placement().share().lacksHardware());
   }

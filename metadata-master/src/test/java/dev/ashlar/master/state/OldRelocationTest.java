@@ -3,7 +3,7 @@ package dev.ashlar.master.state;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -46,7 +46,7 @@ final class OldRelocationTest {
 
   public static void main(String[] args) {
     try (ExtentWorld x = new ExtentWorld(StoreKind.LMDB.open(Path.of(args[0])))) {
-      x.w.raiseLevel(FeatureLevel.EXTENTS);
+      x.w.raiseLevel(OldLevel.EXTENTS);
       long[] unit = x.units(1);
       Opened file = x.w.create(Attr.ROOT, "f");
       long inode = file.attr().inode();

@@ -13,6 +13,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.query.ObjectQueries;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.MaxLock;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
@@ -307,7 +308,7 @@ class OldVersionsTest {
 
   @Test
   void level5HasNoGuard() {
-    start(FeatureLevel.OBJECT_VERSIONS);
+    start(OldLevel.OBJECT_VERSIONS);
     done(w.ask(new Command.RemoveXattr(bucket, BucketXattrs.VERSIONING)));
   }
 

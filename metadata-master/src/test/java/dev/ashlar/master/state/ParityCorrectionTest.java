@@ -3,6 +3,7 @@ package dev.ashlar.master.state;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.ErrorCode;
@@ -17,7 +18,7 @@ import org.junit.jupiter.api.Test;
 
 final class ParityCorrectionTest {
   private final StateFixture world =
-      new StateFixture(new MemoryStore(), "rs-2-2", FeatureLevel.INITIAL).withGroup();
+      new StateFixture(new MemoryStore(), "rs-2-2", OldLevel.INITIAL).withGroup();
 
   @AfterEach
   void close() {
@@ -36,7 +37,7 @@ final class ParityCorrectionTest {
   void onlyChangedParityOfTheCheckedVersionIsMarkedMissing() {
     Rows.ChunkRow before = world.chunk(world.file(Attr.ROOT, "file", 1, 1), 0);
     int[] roots = before.roots();
-    StateFixture.done(world.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.PARITY_REPAIR)));
+    StateFixture.done(world.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.PREVIOUS)));
     world.settle();
 
     StateFixture.done(world.apply(correction(1, before.chunk(), before.version() + 1, 7, 8)));

@@ -13,6 +13,7 @@ import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.placement.Spread;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
@@ -190,7 +191,7 @@ final class PlannedCluster {
   /** One round of the leader's duties, four seconds after the previous one. */
   HealingPlanner.Plan step() {
     nowNs += 4_000_000_000L;
-    if (topology().level() >= FeatureLevel.CLIENT_SHARE) {
+    if (topology().level() >= OldLevel.CLIENT_SHARE) {
       world.apply(new LogCommand.SetPeakCapacity(NominalCapacity.peak(topology(), view())));
     }
     placement().missingGroups(world.policy, false).forEach(world::apply);

@@ -2,9 +2,9 @@ package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
 import org.jspecify.annotations.Nullable;
@@ -22,7 +22,7 @@ final class RandomHistory {
 
   RandomHistory(long seed, StateFixture one, StateFixture two) {
     run = new HistoryRun(seed, one, two);
-    hasPackInodes = one.tables(Tables::level) == FeatureLevel.INITIAL;
+    hasPackInodes = one.tables(Tables::level) == OldLevel.INITIAL;
     names = new NameActions(run);
     content = new ContentActions(run);
     packs = new PackActions(run, content);

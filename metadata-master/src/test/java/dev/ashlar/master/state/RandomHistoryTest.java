@@ -2,6 +2,7 @@ package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.testing.Seed;
@@ -29,12 +30,12 @@ final class RandomHistoryTest {
   @ParameterizedTest
   @ValueSource(longs = {1, 2})
   void agreesWithTheModelAtLevel1(long seed) {
-    run(seed, 1500, FeatureLevel.INITIAL);
+    run(seed, 1500, OldLevel.INITIAL);
   }
 
   @Tag("slow")
   @ParameterizedTest
-  @ValueSource(ints = {FeatureLevel.INITIAL, FeatureLevel.LATEST})
+  @ValueSource(ints = {OldLevel.INITIAL, FeatureLevel.LATEST})
   void agreesWithTheModelOverLongHistories(int level) {
     run(Seed.value(), 5_000, level);
   }

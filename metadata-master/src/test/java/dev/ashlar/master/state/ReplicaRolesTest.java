@@ -6,12 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.health.ReplicationJobs;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.ReplicaStates;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.internal.names.CopyHolds;
@@ -47,7 +47,7 @@ final class ReplicaRolesTest {
 
   @BeforeEach
   void createTree() {
-    w.raiseLevel(FeatureLevel.REPLICA_ROLES - 1);
+    w.raiseLevel(OldLevel.REPLICA_ROLES - 1);
     w.settle();
     data = w.mkdir(Attr.ROOT, "data");
     inner = w.mkdir(data, "inner");
@@ -55,7 +55,7 @@ final class ReplicaRolesTest {
   }
 
   private void upgrade() {
-    w.raiseLevel(FeatureLevel.REPLICA_ROLES);
+    w.raiseLevel(OldLevel.REPLICA_ROLES);
   }
 
   private void snapshot(String name) {

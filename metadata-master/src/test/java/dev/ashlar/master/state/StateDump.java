@@ -6,11 +6,11 @@ import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.ClusterCounters;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import java.util.HexFormat;
@@ -34,7 +34,7 @@ final class StateDump {
       Map<Integer, Long> chunks = new TreeMap<>();
       t.chunks(inode, 0, 1000)
           .forEach(f -> chunks.put(Tables.index(f.key()), f.row().validLength()));
-      if (t.level() == FeatureLevel.INITIAL) {
+      if (t.level() == OldLevel.INITIAL) {
         assertEquals(n.chunks, chunks);
         assertEquals(n.slice, t.slice(inode));
       } else if (n.type == FileType.FILE) {

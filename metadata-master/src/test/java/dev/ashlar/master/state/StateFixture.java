@@ -11,6 +11,7 @@ import dev.ashlar.master.query.ExtentQueries;
 import dev.ashlar.master.state.LogCommand.ClientCommand;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.Applied;
@@ -84,7 +85,7 @@ final class StateFixture implements AutoCloseable {
     this.store = store;
     this.policy = Policy.parse(policy);
     apply(new LogCommand.InitCluster(77, policy, 1, new byte[] {1, 2, 3}));
-    if (level > FeatureLevel.INITIAL) {
+    if (level > OldLevel.INITIAL) {
       raiseLevel(level);
     }
   }
@@ -92,7 +93,7 @@ final class StateFixture implements AutoCloseable {
   /** Also does the leader's part that turns on quotas and snapshots. */
   void raiseLevel(int level) {
     done(apply(new ContentLogCommand.RaiseLevel(level)));
-    if (level >= FeatureLevel.QUOTAS) {
+    if (level >= OldLevel.QUOTAS) {
       done(apply(new ContentLogCommand.CountUsage()));
     }
   }
@@ -275,7 +276,7 @@ final class StateFixture implements AutoCloseable {
     MasterReply.Opened o = create(parent, name);
     long inode = o.attr().inode();
     long bytes = policy.chunkBytes();
-    if (tables(Tables::level) < FeatureLevel.QUOTAS) {
+    if (tables(Tables::level) < OldLevel.QUOTAS) {
       attr(
           commit(
               o,

@@ -5,7 +5,6 @@ import static dev.ashlar.master.history.Points.START_MS;
 import static dev.ashlar.master.history.Points.STEP_MS;
 import static dev.ashlar.master.history.Points.point;
 import static dev.ashlar.master.state.StateFixture.done;
-import static dev.ashlar.master.state.StateFixture.refused;
 import static dev.ashlar.protocol.internal.capacity.HistoryPeriod.DAY;
 import static dev.ashlar.protocol.internal.capacity.HistoryPeriod.MONTH;
 import static dev.ashlar.protocol.internal.capacity.HistoryPeriod.YEAR;
@@ -16,7 +15,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.capacity.HistoryPeriod;
 import dev.ashlar.protocol.internal.capacity.HistoryPoint;
 import dev.ashlar.protocol.internal.capacity.HistoryPoint.Space;
@@ -91,14 +89,6 @@ class TimeSeriesTableTest {
     append(point(START_MS, 50, 1), point(START_MS + 40 * DAY_MS, 60, 1));
     assertEquals(1, points(MONTH, START_MS + 40 * DAY_MS).size());
     assertEquals(2, points(YEAR, START_MS + 40 * DAY_MS).size());
-  }
-
-  @Test
-  void needsLevel7() {
-    var command = new AppendTimeSeries(List.of(point(START_MS, 50, 1)));
-    try (StateFixture old = new StateFixture(new MemoryStore(), "rs-2-1", 6)) {
-      refused(ErrorCode.UNSUPPORTED_VERSION, old.apply(command));
-    }
   }
 
   /** With {@code -Dashlar.record=FILE}, it records the log. Never record a released level again. */

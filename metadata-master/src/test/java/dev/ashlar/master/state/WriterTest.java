@@ -13,11 +13,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.state.LogCommand.DeletionKey;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
@@ -58,9 +58,7 @@ final class WriterTest {
   /** For tests of the chunk rows of level 1. */
   private void useFixedChunks() {
     w.close();
-    w =
-        new StateFixture(kind.open(dir.resolve("level-1")), "rs-3-2", FeatureLevel.INITIAL)
-            .withGroup();
+    w = new StateFixture(kind.open(dir.resolve("level-1")), "rs-3-2", OldLevel.INITIAL).withGroup();
   }
 
   @AfterEach

@@ -6,9 +6,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes content: the next version of one file, or a pack of small files. It needs {@link
- * dev.ashlar.protocol.FeatureLevel#FILE_COMMITS}, and is answered by {@link
- * ExtentReply.FilesCommitted}.
+ * Publishes content: the next version of one file, or a pack of small files. It is answered by
+ * {@link ExtentReply.FilesCommitted}.
  *
  * <p>If the only file is {@code inode} itself, it may have any number of chunks and edits, and a
  * refusal changes nothing. Every other commit is a <em>pack</em>: it has at most one chunk, each

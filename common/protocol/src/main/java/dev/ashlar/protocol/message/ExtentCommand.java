@@ -4,7 +4,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Commands that edit extent maps. All need {@link dev.ashlar.protocol.FeatureLevel#EXTENTS}.
+ * Commands that edit extent maps.
  *
  * <p>A writer stages chunks in <em>slots</em>: non-negative numbers of its own choice, which travel
  * as {@link ChunkPlace#index} and {@link CommittedChunk#index} and say nothing about file offsets.

@@ -37,9 +37,8 @@ public sealed interface ExtentRequest extends MasterRequest.Content {
   record GetUsage(long inode) implements ExtentRequest {}
 
   /**
-   * Asks for the promise that no writer opens a file within {@link #TERM} of this request. It needs
-   * {@link dev.ashlar.protocol.FeatureLevel#VERSION_LEASES}, and is answered by {@link
-   * ExtentReply.VersionLeased}.
+   * Asks for the promise that no writer opens a file within {@link #TERM} of this request. It is
+   * answered by {@link ExtentReply.VersionLeased}.
    */
   @Tag(4300)
   record LeaseVersion(long inode) implements ExtentRequest {

@@ -1,6 +1,6 @@
 package dev.ashlar.protocol.message;
 
-/** Commands about fsync journals. They need {@link dev.ashlar.protocol.FeatureLevel#JOURNAL}. */
+/** Commands about fsync journals. */
 public sealed interface JournalCommand extends Command.Extension {
   /**
    * Starts a journal on top of the file's content at {@code baseVersion}. The writer's next commit

@@ -3,9 +3,8 @@ package dev.ashlar.protocol.message;
 import java.util.List;
 
 /**
- * Commands on whole directory trees: snapshots and quotas. They need {@link
- * dev.ashlar.protocol.FeatureLevel#SNAPSHOTS}, and are answered by {@link MasterReply.Done} unless
- * stated otherwise.
+ * Commands on whole directory trees: snapshots and quotas. They are answered by {@link
+ * MasterReply.Done} unless stated otherwise.
  */
 public sealed interface TreeCommand extends Command.Extension {
   long directory();

@@ -69,7 +69,6 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
 
   /**
    * Finds the files that share data with one in a snapshot. Answered by {@link TreeReply.Clones}.
-   * Needs {@link dev.ashlar.protocol.FeatureLevel#CLONE_STREAMS}.
    *
    * @param from the directory in an earlier snapshot, or 0
    * @param to the directory in the snapshot of the file

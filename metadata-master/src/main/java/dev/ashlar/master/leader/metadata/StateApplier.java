@@ -27,6 +27,6 @@ public record StateApplier(MetadataState state) implements LogApplier {
 
   @Override
   public boolean allowsIncrements(ReadTxn txn) {
-    return new Tables(txn).level() >= FeatureLevel.INCREMENTAL_SNAPSHOTS;
+    return new Tables(txn).level() >= FeatureLevel.PREVIOUS; // before that, masters can go back
   }
 }

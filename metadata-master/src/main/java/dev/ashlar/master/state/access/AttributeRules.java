@@ -4,9 +4,9 @@ import dev.ashlar.master.state.namespace.Acls;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.Acl;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
@@ -83,23 +83,22 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
   private boolean needsSuperuser(String xattr) {
     return caller.uid() != 0
         && (xattr.startsWith("trusted.")
-            || (xattr.equals(BucketXattrs.COPY_NOTE) && c.level() >= FeatureLevel.BUCKET_HISTORY)
+            || (xattr.equals(BucketXattrs.COPY_NOTE) && c.level() >= OldLevel.BUCKET_HISTORY)
             || xattr.startsWith("security.")
             || isS3Setting(xattr, "policy")
-            || (c.level() >= FeatureLevel.TENANT_GUARDS
-                && isS3Setting(xattr, "public-access-block")));
+            || (c.level() >= OldLevel.TENANT_GUARDS && isS3Setting(xattr, "public-access-block")));
   }
 
   /** A gateway ignores modes, so these attributes can publish or destroy the files of others. */
   private boolean isS3Setting(String xattr, String setting) {
-    return c.level() >= FeatureLevel.OBJECT_VERSIONS
+    return c.level() >= OldLevel.OBJECT_VERSIONS
         && xattr.equals(ObjectCommand.XATTR_PREFIX + setting);
   }
 
   /** A writer may remove the capabilities, as its write would. */
   void removeXattr(Command.RemoveXattr m) {
     if (!m.name().equals(Attrs.CAPABILITY)
-        || !c.has(FeatureLevel.POSIX_PERMISSIONS)
+        || !c.has(OldLevel.POSIX_PERMISSIONS)
         || !permissions.mayUse(m.inode(), Mode.WRITE)) {
       changeXattr(m.inode(), m.name());
     }

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.object.VersionPlace;
 import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
@@ -346,8 +347,7 @@ public final class CommandGuard {
   private void makeSpecial(Command.Mknod node, long rdev) {
     NodeType type = NodeType.ofMode(node.mode());
     entries.create(node.parent(), node.name(), type);
-    boolean whiteout =
-        type == NodeType.CHARACTER_DEVICE && rdev == 0 && c.has(FeatureLevel.WHITEOUTS);
+    boolean whiteout = type == NodeType.CHARACTER_DEVICE && rdev == 0 && c.has(OldLevel.WHITEOUTS);
     if (type.isDevice() && !whiteout && caller.uid() != 0) {
       throw permissions.denied(node.name(), "only the superuser can create a device");
     }

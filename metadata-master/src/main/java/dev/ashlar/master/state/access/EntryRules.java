@@ -1,11 +1,11 @@
 package dev.ashlar.master.state.access;
 
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.StoreNames;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
@@ -183,7 +183,7 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
       throw permissions.denied(name, Permissions.CLOSED);
     }
     if (parent != 0
-        && t.level() >= FeatureLevel.OBJECT_VERSIONS
+        && t.level() >= OldLevel.OBJECT_VERSIONS
         && name.equals(ObjectVersion.DIRECTORY)) {
       permissions.requireOwner(Inodes.directory(t, parent), "change its " + name);
     }

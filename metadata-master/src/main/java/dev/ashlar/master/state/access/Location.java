@@ -1,9 +1,9 @@
 package dev.ashlar.master.state.access;
 
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
@@ -48,7 +48,7 @@ record Location(String path, List<Mode> gates) {
     Mode mode = Mode.of(t, directory);
     boolean closes =
         name.equals(ClusterDirectories.UPLOADS)
-            && t.level() >= FeatureLevel.GUARDS
+            && t.level() >= OldLevel.GUARDS
             && !path.endsWith("/" + name);
     return new Location(
         path.length() > SIGNIFICANT_LENGTH && !closes

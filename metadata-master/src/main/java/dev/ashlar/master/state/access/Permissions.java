@@ -5,6 +5,7 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
@@ -48,8 +49,8 @@ public final class Permissions {
     scope =
         new Scope(
             caller,
-            t.level() >= FeatureLevel.GUARDS,
-            t.level() >= FeatureLevel.VOLUME_PREFIXES,
+            t.level() >= OldLevel.GUARDS,
+            t.level() >= OldLevel.VOLUME_PREFIXES,
             t.level() >= FeatureLevel.KEPT_VOLUMES
                 ? () -> RevocationTable.revokedUntilMs(t, caller.name())
                 : null);
@@ -86,13 +87,12 @@ public final class Permissions {
         && withoutSetId(file.mode(), file.gid()) != (file.mode() & 07777)
         && (file.uid() != caller.uid()
             || file.gid() != caller.gid()
-            || (t.level() >= FeatureLevel.POSIX_PERMISSIONS && file.links() > 0));
+            || (t.level() >= OldLevel.POSIX_PERMISSIONS && file.links() > 0));
   }
 
   /** The bits that remain after this caller writes a file of a group, or changes its owner. */
   int withoutSetId(int mode, int gid) {
-    return Attrs.withoutSetId(
-        mode, caller.isMember(gid) || t.level() < FeatureLevel.POSIX_PERMISSIONS);
+    return Attrs.withoutSetId(mode, caller.isMember(gid) || t.level() < OldLevel.POSIX_PERMISSIONS);
   }
 
   public boolean mayRead(long inode) {
@@ -181,7 +181,7 @@ public final class Permissions {
   /** Finds the caller's own name among the thousands that the file of a store can have. */
   private List<byte[]> linkOfVolume(InodeRow row) {
     String limit = caller.volume();
-    if (limit.isEmpty() || row.attr().links() < 2 || t.level() < FeatureLevel.VOLUME_STORES) {
+    if (limit.isEmpty() || row.attr().links() < 2 || t.level() < OldLevel.VOLUME_STORES) {
       return List.of();
     }
     String prefix = limit.endsWith("*") ? VolumeFiles.prefixOf(limit) : limit + "@";

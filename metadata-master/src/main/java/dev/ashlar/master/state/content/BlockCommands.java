@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.DiskLedgerRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.LossRow;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkOwner;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
@@ -16,7 +17,6 @@ import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
@@ -54,7 +54,7 @@ public record BlockCommands(Changes c) {
     List<DiskBlock> news = new ArrayList<>();
     Map<Long, Long> repairs = new TreeMap<>();
     for (DiskBlock block : blocks) {
-      if (change(block, false) && c.has(FeatureLevel.DISK_LEDGER)) {
+      if (change(block, false) && c.has(OldLevel.DISK_LEDGER)) {
         repairs.merge(block.disk(), 1L, Long::sum);
         news.add(block);
       }
@@ -73,7 +73,6 @@ public record BlockCommands(Changes c) {
 
   /** Records the correct parity roots. Healing then rebuilds the wrong blocks to match them. */
   public void correctParity(ScrubRequest.CorrectParity m) {
-    c.requireLevel(FeatureLevel.PARITY_REPAIR, "Repairing parity");
     ChunkRow row = c.chunkById(m.group(), m.chunk());
     if (row == null || row.version() != m.version()) {
       return; // deleted or extended since it was checked

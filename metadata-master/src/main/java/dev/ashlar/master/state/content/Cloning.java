@@ -7,13 +7,13 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -63,7 +63,7 @@ public record Cloning(Changes c, CloneRange m) {
                       m.offset(),
                       Math.min(file.attr().size(), m.offset() + m.length())));
     }
-    if (!c.has(FeatureLevel.ENTRY_BUDGET) || m.length() == 0) {
+    if (!c.has(OldLevel.ENTRY_BUDGET) || m.length() == 0) {
       return copy(file, unboundedPage(version));
     }
     long end = m.atomic() ? m.sourceOffset() + m.length() : prefixEnd();

@@ -3,6 +3,7 @@ package dev.ashlar.master.state.content;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
@@ -12,7 +13,6 @@ import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
@@ -56,7 +56,7 @@ public record Commits(Changes c) {
    */
   public long adopt(long inode, long stagedUnder, Accepted chunk) {
     long present = 0;
-    if (c.has(FeatureLevel.EXTENTS) && chunk.staged.base() == 0) {
+    if (c.has(OldLevel.EXTENTS) && chunk.staged.base() == 0) {
       c.chunkChanges().addChunk(ChunkEntry.unreferenced(inode, chunk.row));
     } else {
       present = c.oldRows().putChunk(inode, chunk.index, chunk.row);

@@ -7,9 +7,9 @@ import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.Continuation.Kind;
 import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
@@ -139,7 +139,7 @@ public final class ContentChanges {
 
   /** Charges the budget for a change if all of it fits; otherwise returns false. */
   static boolean tryReserve(Changes c, Attr file, ContentChange change) {
-    if (!c.has(FeatureLevel.ENTRY_BUDGET)) {
+    if (!c.has(OldLevel.ENTRY_BUDGET)) {
       return true;
     }
     List<Edit> edits = change.last().edits();

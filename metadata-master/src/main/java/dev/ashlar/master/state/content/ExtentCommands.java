@@ -10,6 +10,7 @@ import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
 import dev.ashlar.master.state.table.ExtentRows.WriterPolicy;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.PendingCharges;
@@ -47,7 +48,6 @@ public final class ExtentCommands {
   }
 
   public MasterReply apply(long client, ExtentCommand command) {
-    requireExtents(c);
     return switch (command) {
       case ExtentCommand.KeepPart m -> new Parts(c).keep(client, m);
       case ExtentCommand.ResumePart m -> new Parts(c).resume(client, m);
@@ -66,13 +66,9 @@ public final class ExtentCommands {
     };
   }
 
-  public static void requireExtents(Changes c) {
-    c.requireLevel(FeatureLevel.EXTENTS, "Overwriting, cloning or re-encoding a file");
-  }
-
   private MasterReply allocate(long client, AllocateChunks m) {
     leases.requireHeld(m.inode(), m.epoch(), client);
-    if (c.has(FeatureLevel.ENTRY_BUDGET)) {
+    if (c.has(OldLevel.ENTRY_BUDGET)) {
       ExtentEdits.requireCount(
           m.discardSlots().length, ExtentCommand.MAX_CHUNKS, "discarded chunks");
     }
@@ -120,7 +116,7 @@ public final class ExtentCommands {
       return new MasterReply.AttrReply(old);
     }
     leases.requireIdle(m.inode());
-    if (c.level() >= FeatureLevel.SNAPSHOT_LOCKS
+    if (c.level() >= OldLevel.SNAPSHOT_LOCKS
         && Inodes.policy(policy).m() < Inodes.policy(old.policy()).m()) {
       ProtectionGuard.requireLowerParityAllowed(c, m.inode());
       ObjectLocks.requireUnlocked(c, m.inode());
@@ -133,7 +129,7 @@ public final class ExtentCommands {
     }
     ExtentEditor.keepContent(c, m.inode());
     byte[] contentVersion = Inodes.xattrKey(m.inode(), ObjectCommand.CONTENT_VERSION);
-    if (c.level() >= FeatureLevel.OBJECT_VERSIONS && c.bytes(contentVersion) == null) {
+    if (c.level() >= OldLevel.OBJECT_VERSIONS && c.bytes(contentVersion) == null) {
       c.put(contentVersion, Long.toString(old.version()).getBytes(US_ASCII));
     }
     Attr attr = Inodes.policy(old, policy, nowNs);

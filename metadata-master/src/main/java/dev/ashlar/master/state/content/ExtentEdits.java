@@ -7,12 +7,12 @@ import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.CommittedChunk;
@@ -50,7 +50,7 @@ public final class ExtentEdits {
           .forEach(new LeaseTable(c)::dropStaged);
     }
     c.accept();
-    if (c.has(FeatureLevel.EXTENTS)) {
+    if (c.has(OldLevel.EXTENTS)) {
       ExtentEditor editor = ExtentEditor.next(c, old);
       for (Edit edit : edits) {
         if (edit.slot() == Edit.HOLE) {
@@ -81,7 +81,7 @@ public final class ExtentEdits {
    */
   static Attr nextVersion(Changes c, Attr file, long size, long modifiedNs) {
     boolean folded = c.bytes(Table.WRITER_VERSIONS.key(file.inode())) != null;
-    if (c.level() < FeatureLevel.NODE_QUERIES
+    if (c.level() < OldLevel.NODE_QUERIES
         || modifiedNs == 0
         || (!folded && Journals.openOf(c, file.inode()) == null)) {
       return Attrs.content(file, size, modifiedNs, c.nowNs());

@@ -20,7 +20,6 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -74,7 +73,6 @@ public final class FileCommits {
   }
 
   public MasterReply apply(CommitFiles m) {
-    c.requireLevel(FeatureLevel.FILE_COMMITS, "Committing files");
     long weight =
         m.files().stream().map(File::name).filter(Objects::nonNull).mapToLong(Name::weight).sum();
     if (weight > CommitFiles.MAX_NAME_WEIGHT) {

@@ -3,13 +3,13 @@ package dev.ashlar.master.state.content;
 import dev.ashlar.master.state.extent.Reclamation;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import java.util.List;
@@ -72,7 +72,7 @@ public final class FileContents {
   }
 
   private void deleteContent(Attr file) {
-    if (c.level() < FeatureLevel.EXTENTS) {
+    if (c.level() < OldLevel.EXTENTS) {
       c.oldRows().deleteContent(file);
     } else {
       new Reclamation(c).markDeleted(file);

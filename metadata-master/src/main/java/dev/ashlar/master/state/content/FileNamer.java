@@ -14,6 +14,7 @@ import dev.ashlar.master.state.object.VersionedKey;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
@@ -25,7 +26,6 @@ import dev.ashlar.master.state.tree.ReplicaGuard;
 import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -112,7 +112,7 @@ public final class FileNamer {
     }
     long directory = parents.existing.attr().inode();
     new ReplicaGuard(c).requireTreeChangeable(directory);
-    if (!parents.missing.isEmpty() && c.level() >= FeatureLevel.READ_BUDGET) {
+    if (!parents.missing.isEmpty() && c.level() >= OldLevel.READ_BUDGET) {
       new TreeGuard(c).requireDepth(directory, parents.missing.size());
     }
     if (!parents.missing.isEmpty()) {
@@ -281,7 +281,7 @@ public final class FileNamer {
             c.nowNs());
     Attr attr = Attrs.content(empty, file.size(), file.modifiedNs(), c.nowNs());
     c.putInode(new InodeRow(attr, 0, "", ""));
-    if (content != null && c.has(FeatureLevel.EXTENTS)) {
+    if (content != null && c.has(OldLevel.EXTENTS)) {
       ExtentEditor.initPacked(c, attr, content);
     } else if (content != null) {
       c.oldRows().putSlice(inode, content);

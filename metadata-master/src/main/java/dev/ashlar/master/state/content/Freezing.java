@@ -15,7 +15,6 @@ import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.master.state.tree.SnapshotFence;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
@@ -41,7 +40,6 @@ public record Freezing(Changes c, DirectoryEntries names) {
   private static final int MODE = 0600;
 
   public Message freeze(Freeze m) {
-    c.requireLevel(FeatureLevel.VOLUME_STORES, "Freezing a file");
     ExtentEdits.requireCount(m.files().size(), Freeze.MAX_FILES, "files to freeze");
     Inodes.directory(c, m.directory());
     if (!Quotas.isVolumeDirectory(c, m.directory())) {
@@ -129,7 +127,6 @@ public record Freezing(Changes c, DirectoryEntries names) {
   }
 
   public Message replace(ReplaceSnapshot m) {
-    c.requireLevel(FeatureLevel.VOLUME_STORES, "Replacing a snapshot");
     if (c.lacksRole(IdentityRole.MASTER)) {
       throw new Refusal(ErrorCode.PERMISSION, "Replacing a snapshot needs the master role");
     }

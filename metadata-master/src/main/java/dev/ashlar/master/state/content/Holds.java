@@ -6,13 +6,13 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.MasterReply;
@@ -117,7 +117,7 @@ public final class Holds {
   public void register(long client, Hold hold, long inode) {
     HeldFile known = c.get(HeldFile.class, key(Table.CLIENT_HOLDS, hold));
     if (known == null) {
-      if (c.has(FeatureLevel.ENTRY_BUDGET)
+      if (c.has(OldLevel.ENTRY_BUDGET)
           && c.keys(Table.HOLDS.key(inode), MAX_PER_FILE).size() == MAX_PER_FILE) {
         throw new Refusal(
             ErrorCode.TOO_LARGE,
@@ -189,7 +189,7 @@ public final class Holds {
     if (lease == null) {
       return 0;
     }
-    boolean byClient = t.level() >= FeatureLevel.EXCLUSIVE_LEASE_GRACE && isExclusive(t, inode);
+    boolean byClient = t.level() >= OldLevel.EXCLUSIVE_LEASE_GRACE && isExclusive(t, inode);
     return t.rows(HoldRow.class, Table.HOLDS.key(inode)).stream()
         .filter(row -> byClient ? row.client == lease.client() : row.epoch != 0)
         .mapToLong(row -> row.hold.clientLease())

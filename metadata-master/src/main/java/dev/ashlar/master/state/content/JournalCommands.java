@@ -13,7 +13,6 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
@@ -34,7 +33,6 @@ public final class JournalCommands {
   private final LeaseTable leases;
 
   public JournalCommands(Changes c) {
-    c.requireLevel(FeatureLevel.JOURNAL, "The fsync journal");
     this.c = c;
     leases = new LeaseTable(c);
   }

@@ -10,7 +10,6 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.LossRequest;
 import java.util.stream.IntStream;
@@ -22,7 +21,6 @@ public record LossCommands(Changes c) {
    * of the chunk's incomplete blocks must be salvaged again.
    */
   public void salvaged(LossRequest.Salvaged m) {
-    c.requireLevel(FeatureLevel.SALVAGE, "Salvaging a block");
     ChunkRow row = c.chunkById(m.group(), m.block().chunk());
     int index = m.block().index();
     if (row == null
@@ -94,7 +92,6 @@ public record LossCommands(Changes c) {
 
   /** Accepts the loss of some chunks. Their lost blocks no longer wait for failed disks. */
   public void accept(ContentLogCommand.AcceptLosses m) {
-    c.requireLevel(FeatureLevel.SALVAGE, "Accepting a loss");
     for (ContentLogCommand.LostBlocks lost : m.chunks()) {
       ChunkRow row = c.chunkById(lost.group(), lost.chunk());
       if (row == null || row.version() != lost.version()) {

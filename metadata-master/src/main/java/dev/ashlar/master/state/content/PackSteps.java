@@ -6,9 +6,9 @@ import dev.ashlar.master.state.posix.ChangeLog;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.CommitFiles.File;
@@ -50,7 +50,7 @@ public record PackSteps(Changes c, DirectoryEntries names, long client) {
 
   /** Returns the reply, or null if files remain for a later log entry. */
   @Nullable MasterReply run(Continuation.CommitPack pack, FileCommit commit) {
-    boolean metered = c.has(FeatureLevel.READ_BUDGET);
+    boolean metered = c.has(OldLevel.READ_BUDGET);
     boolean stepwise = metered && pack.kind() != Continuation.Kind.COMMIT_PACK;
     List<PackedOutcome> outcomes = new ArrayList<>(pack.done().outcomes());
     int[] reasons = Arrays.copyOf(pack.done().reasons(), outcomes.size() + pack.files().size());
@@ -88,7 +88,7 @@ public record PackSteps(Changes c, DirectoryEntries names, long client) {
             outcomes,
             null,
             pack.done().next(),
-            c.level() < FeatureLevel.ERROR_REASONS ? new int[0] : reasons);
+            c.level() < OldLevel.ERROR_REASONS ? new int[0] : reasons);
   }
 
   /** Shortens an error, because every step stores all outcomes again and paths can be long. */

@@ -3,11 +3,11 @@ package dev.ashlar.master.state.content;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
@@ -39,11 +39,10 @@ public record Parts(Changes c) {
   }
 
   static boolean isKept(Tables t, long inode) {
-    return t.level() >= FeatureLevel.RESUMED_UPLOADS && t.bytes(Table.PARTS.key(inode)) != null;
+    return t.level() >= OldLevel.RESUMED_UPLOADS && t.bytes(Table.PARTS.key(inode)) != null;
   }
 
   MasterReply keep(long client, ExtentCommand.KeepPart m) {
-    c.requireLevel(FeatureLevel.RESUMED_UPLOADS, "Keeping a part");
     new LeaseTable(c).require(m.inode(), m.epoch(), client);
     Inodes.directory(c, m.directory());
     Inodes.validName(c, m.name());
@@ -71,7 +70,6 @@ public record Parts(Changes c) {
   }
 
   MasterReply resume(long client, ExtentCommand.ResumePart m) {
-    c.requireLevel(FeatureLevel.RESUMED_UPLOADS, "Resuming an upload");
     MasterReply reply = new MasterReply.Done();
     LeaseTable leases = new LeaseTable(c);
     for (Row part :

@@ -13,7 +13,6 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -138,7 +137,6 @@ public final class WriterCommands {
   }
 
   public MasterReply breakLease(Command.BreakLease m) {
-    c.requireLevel(FeatureLevel.LEASE_BREAKING, "Breaking a lease");
     Inodes.file(c, m.inode());
     if (!m.attribute().isEmpty()) {
       if (m.attribute().getBytes(StandardCharsets.UTF_8).length > Keys.MAX_NAME_BYTES

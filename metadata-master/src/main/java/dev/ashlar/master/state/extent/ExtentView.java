@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.ExtentRows.MapTotals;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
@@ -16,7 +17,6 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.RangeGrant;
@@ -80,7 +80,7 @@ public record ExtentView(Tables t) {
               + ": version "
               + version
               + " is no longer available because the file was changed or removed: open it again"
-              + (t.level() < FeatureLevel.EXTENTS
+              + (t.level() < OldLevel.EXTENTS
                   ? " (after 'ashlar upgrade', readers keep the version they opened)"
                   : ""));
     }

@@ -6,12 +6,12 @@ import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ExtentReply.Range;
 import dev.ashlar.protocol.message.FileType;
@@ -72,7 +72,7 @@ final class ChunkExtension {
         || prefix.chunk() != row.chunk()
         || prefix.length() > row.storedLength()
         || BackupPins.isPinned(c, row.chunk())
-        || (c.has(FeatureLevel.ENTRY_BUDGET)
+        || (c.has(OldLevel.ENTRY_BUDGET)
             && c.entryOf(prefix).references() > MAX_EXTENDED_REFERENCES)
         || !new ExtentView(c)
             .liveRanges(row.chunk())

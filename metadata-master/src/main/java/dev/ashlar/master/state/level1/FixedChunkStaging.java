@@ -6,11 +6,11 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.LossRow;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
@@ -65,7 +65,7 @@ final class FixedChunkStaging {
       return null;
     }
     ChunkRow row =
-        t.level() < FeatureLevel.EXTENTS
+        t.level() < OldLevel.EXTENTS
             ? t.chunk(inode, index)
             : ChunkExtension.appendable(t, inode, index);
     if (row == null) {

@@ -2,10 +2,10 @@ package dev.ashlar.master.state.level1;
 
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.OldRows;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.SliceRow;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
@@ -51,7 +51,7 @@ public record Level1(Changes c) implements OldRows {
 
   @Override
   public long putChunk(long inode, int index, ChunkRow row) {
-    if (c.has(FeatureLevel.EXTENTS)) {
+    if (c.has(OldLevel.EXTENTS)) {
       return ChunkExtension.extend(c, inode, index, row);
     }
     new FixedChunkFormat(c).putChunk(inode, index, row);

@@ -3,7 +3,6 @@ package dev.ashlar.master.state.level1;
 import dev.ashlar.master.state.content.Commits;
 import dev.ashlar.master.state.content.Commits.Accepted;
 import dev.ashlar.master.state.content.ContentChanges;
-import dev.ashlar.master.state.content.ExtentCommands;
 import dev.ashlar.master.state.content.FileCommits;
 import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.content.FileNamer;
@@ -14,19 +13,18 @@ import dev.ashlar.master.state.content.StepwiseEdit;
 import dev.ashlar.master.state.content.WriterCommands;
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
-import dev.ashlar.master.state.posix.PosixCommands;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation.Kind;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
@@ -58,7 +56,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record OldCommits(Changes c, DirectoryEntries names, long client, FileCommits commits) {
   public MasterReply commit(ExtentCommand.CommitExtents m) {
-    ExtentCommands.requireExtents(c);
+    c.requireLevel(OldLevel.EXTENTS, "Overwriting, cloning or re-encoding a file");
     Leased target = new Leased(m.inode(), m.epoch(), m.baseVersion(), m.release());
     File file = new File(target, m.edits(), m.size(), m.modifiedNs(), FileNamer.nameOf(m.link()));
     return commits.commitFile(
@@ -67,7 +65,7 @@ public record OldCommits(Changes c, DirectoryEntries names, long client, FileCom
   }
 
   public MasterReply commit(PosixCommand.CommitSmallFiles m) {
-    PosixCommands.requireExtents(c);
+    c.requireLevel(OldLevel.EXTENTS, "Sharing, locking or watching files");
     List<File> files = m.files().stream().map(file -> file(file, m.chunk().index())).toList();
     return commits.commitPack(
         new CommitFiles(m.inode(), m.epoch(), 0, List.of(m.chunk()), files, m.next()),
@@ -94,7 +92,7 @@ public record OldCommits(Changes c, DirectoryEntries names, long client, FileCom
       namer.checkQuota(file, name, () -> ContentChanges.of(m, policy).last().edits(), m.size());
     }
     boolean large =
-        c.has(FeatureLevel.ENTRY_BUDGET)
+        c.has(OldLevel.ENTRY_BUDGET)
             && StepwiseEdit.startIfLarge(c, file.attr(), ContentChanges.of(m, policy));
     Map<Integer, Accepted> accepted = large ? Map.of() : checkChunks(m, policy);
     namer.check(file, name, m.release());
@@ -145,7 +143,7 @@ public record OldCommits(Changes c, DirectoryEntries names, long client, FileCom
     MasterReply done =
         new PackSteps(c, names, client)
             .start(Kind.COMMIT_PACK, 0, pack, files, List.of(), file -> create(file, pack));
-    if (pack != null && !c.has(FeatureLevel.EXTENTS)) { // later levels compact packs by relocation
+    if (pack != null && !c.has(OldLevel.EXTENTS)) { // later levels compact packs by relocation
       new FixedChunkFormat(c).finishPack(m.inode(), m.moves());
     }
     return new MasterReply.Packed(
@@ -189,7 +187,7 @@ public record OldCommits(Changes c, DirectoryEntries names, long client, FileCom
     }
     var _ = new Commits(c).adopt(m.inode(), m.inode(), accepted);
     leases.end(m.inode());
-    if (c.has(FeatureLevel.EXTENTS)) {
+    if (c.has(OldLevel.EXTENTS)) {
       new FileContents(c).deleteInode(staged);
       c.chunkChanges()
           .putChunkEntry(ChunkEntry.unreferenced(m.inode(), accepted.row()).asPack(m.inode()));
@@ -200,7 +198,7 @@ public record OldCommits(Changes c, DirectoryEntries names, long client, FileCom
   }
 
   private Attr create(File file, @Nullable ChunkRow pack) {
-    if (c.has(FeatureLevel.READ_BUDGET) && c.budget() == 0) {
+    if (c.has(OldLevel.READ_BUDGET) && c.budget() == 0) {
       // On CONFLICT, a client writes the file separately.
       throw new Refusal(ErrorCode.CONFLICT, "The pack has too many files in deep directories");
     }

@@ -2,6 +2,7 @@ package dev.ashlar.master.state.namespace;
 
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
@@ -23,7 +24,7 @@ public final class Acls {
 
   /** Whether this extended attribute holds an access control list. */
   public static boolean governs(Tables t, String name) {
-    return Acl.isAttribute(name) && t.level() >= FeatureLevel.POSIX_PERMISSIONS;
+    return Acl.isAttribute(name) && t.level() >= OldLevel.POSIX_PERMISSIONS;
   }
 
   public static @Nullable Acl find(Tables t, long inode, String name) {

@@ -5,12 +5,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
@@ -149,7 +149,7 @@ public record Attributes(Changes c) {
   /** As in S3, tags and an ACL leave the age of an object as it is. */
   private void touch(InodeRow row, String xattr) {
     long inode = row.attr().inode();
-    if (c.level() < FeatureLevel.BUCKET_HISTORY
+    if (c.level() < OldLevel.BUCKET_HISTORY
         || !List.of(BucketXattrs.TAGS, BucketXattrs.ACL, BucketXattrs.COPY_NOTE).contains(xattr)) {
       c.putAttr(row, Attrs.links(row.attr(), row.attr().links(), c.nowNs()));
       return;
@@ -181,7 +181,7 @@ public record Attributes(Changes c) {
     }
     if (name.startsWith(RESERVED)
         && !name.equals(POLICY)
-        && !(name.equals(BucketXattrs.COPY_NOTE) && t.level() >= FeatureLevel.BUCKET_HISTORY)) {
+        && !(name.equals(BucketXattrs.COPY_NOTE) && t.level() >= OldLevel.BUCKET_HISTORY)) {
       throw new Refusal(
           ErrorCode.INVALID,
           "Attribute names that start with '"

@@ -8,11 +8,11 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.LinkedFiles;
 import dev.ashlar.master.state.tree.SafetySnapshots;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -58,7 +58,7 @@ public final class DirectoryEntries {
 
   /** Notes that the extended attributes of a directory have changed. */
   public void noteAttributes(long directory) {
-    if (c.level() >= FeatureLevel.OBJECT_EVENTS) {
+    if (c.level() >= OldLevel.OBJECT_EVENTS) {
       InodeRow row = Inodes.existing(c, directory);
       changed.add(
           new EntryChange(ChangeKind.ATTRIBUTES, directory, row.parent(), row.name(), true));
@@ -67,7 +67,7 @@ public final class DirectoryEntries {
 
   /** Links an inode under a name. */
   public void add(long parent, String name, long inode) {
-    if (c.has(FeatureLevel.UNNAMED_FILES) && Inodes.existing(c, inode).parent() == 0) {
+    if (c.has(OldLevel.UNNAMED_FILES) && Inodes.existing(c, inode).parent() == 0) {
       if (Holds.isHeld(c, inode)) {
         c.delete(Table.TOMBSTONES.key(inode));
       } else {
@@ -152,7 +152,7 @@ public final class DirectoryEntries {
   private void renameLink(long inode, long parent, String name, long newParent, String newName) {
     InodeRow row = Inodes.existing(c, inode);
     Attr attr = Attrs.links(row.attr(), row.attr().links(), c.nowNs());
-    if (attr.isDirectory() && c.level() >= FeatureLevel.BUCKET_HISTORY) {
+    if (attr.isDirectory() && c.level() >= OldLevel.BUCKET_HISTORY) {
       Attributes.stamp(c, inode, BucketXattrs.MOVED);
     }
     if (!isFirst(row, parent, name)) {
@@ -205,7 +205,7 @@ public final class DirectoryEntries {
     InodeRow row = Inodes.existing(c, directory);
     Attr a = row.attr();
     // Reset a directory's ctime from a clock that was ahead. Clients order a file's states by it.
-    if (c.level() >= FeatureLevel.CLOCK_RECOVERY
+    if (c.level() >= OldLevel.CLOCK_RECOVERY
         && a.changedNs() - c.cluster().timeNs() > Changes.MAX_SKEW_NS) {
       a = Attrs.content(a, a.size(), a.version(), a.modifiedNs(), 0);
     }

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.object.VersionedKey;
 import dev.ashlar.master.state.object.VersionedMove;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
@@ -15,7 +16,6 @@ import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
@@ -110,7 +110,7 @@ public record Namespace(Changes c, DirectoryEntries names) {
           Inodes.path(c, h.inode()) + ": a directory cannot have a second name");
     }
     if (row.attr().links() == 0
-        && !(c.level() >= FeatureLevel.UNNAMED_FILES && Holds.isHeld(c, h.inode()))) {
+        && !(c.level() >= OldLevel.UNNAMED_FILES && Holds.isHeld(c, h.inode()))) {
       throw new Refusal(
           ErrorCode.NOT_FOUND,
           "inode " + h.inode() + ": a staged file gets its name from a commit");
@@ -136,7 +136,6 @@ public record Namespace(Changes c, DirectoryEntries names) {
 
   /** A refusal of a later name rolls back the earlier ones. */
   public MasterReply unlinkStoreFiles(UnlinkStoreFiles m) {
-    c.requireLevel(FeatureLevel.VOLUME_STORES, "Removing the files of a store");
     if (m.names().isEmpty()
         || m.names().size() > UnlinkStoreFiles.MAX_NAMES
         || !m.names().stream().allMatch(VolumeFiles::isReserved)) {
@@ -156,7 +155,6 @@ public record Namespace(Changes c, DirectoryEntries names) {
   }
 
   public MasterReply detach(Command.Detach d) {
-    c.requireLevel(FeatureLevel.CONDITIONAL_DETACH, "Detaching a volume from a node");
     EntryRow link = Inodes.entryIfValid(c, d.link().parent(), d.link().name());
     if (link == null || link.inode() != d.expected() || link.type() != FileType.SYMLINK) {
       throw new Refusal(ErrorCode.CONFLICT, "The attachment has already ended");

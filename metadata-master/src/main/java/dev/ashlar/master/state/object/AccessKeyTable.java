@@ -92,7 +92,6 @@ public final class AccessKeyTable {
   }
 
   public static ObjectReply.ExportedKeys export(Tables t) {
-    t.requireLevel(FeatureLevel.REPLICA_ROLES, "Copying S3 keys");
     return new ObjectReply.ExportedKeys(
         t.rows(Row.class, Table.ACCESS_KEYS.key()).stream()
             .map(row -> new ObjectReply.ExportedKey(row.key, row.secret, limits(t, row.key.id())))

@@ -7,10 +7,10 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -32,7 +32,7 @@ public record ArchiveGuard(Changes c) {
    * @param changed the inodes that the command changes
    */
   public void requireAllowed(Command command, List<Long> changed) {
-    if (c.level() < FeatureLevel.BUCKET_HISTORY) {
+    if (c.level() < OldLevel.BUCKET_HISTORY) {
       return;
     }
     switch (command) {
@@ -66,7 +66,7 @@ public record ArchiveGuard(Changes c) {
 
   /** Refuses to create, replace or remove an entry among the old versions. */
   public void requireChangeable(long parent, String name) {
-    if (c.level() >= FeatureLevel.BUCKET_HISTORY) {
+    if (c.level() >= OldLevel.BUCKET_HISTORY) {
       requireChangeable(parent);
       if (name.equals(ObjectVersion.DIRECTORY) && BucketTable.of(c, parent).isVersioned()) {
         requireTreeLock(

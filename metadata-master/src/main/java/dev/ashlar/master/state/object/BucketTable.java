@@ -6,12 +6,12 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -47,7 +47,7 @@ public final class BucketTable {
   private BucketTable() {}
 
   public static BucketSettings of(Tables t, long bucket) {
-    if (t.level() < FeatureLevel.OBJECT_VERSIONS) {
+    if (t.level() < OldLevel.OBJECT_VERSIONS) {
       return BucketSettings.NONE;
     }
     DefaultRetention lock = lock(t, bucket);
@@ -154,18 +154,17 @@ public final class BucketTable {
 
   /** Call before a directory is deleted. */
   public static void removed(Changes c, long directory) {
-    if (c.level() >= FeatureLevel.OBJECT_VERSIONS
-        && c.bytes(Table.LIFECYCLES.key(directory)) != null) {
+    if (c.level() >= OldLevel.OBJECT_VERSIONS && c.bytes(Table.LIFECYCLES.key(directory)) != null) {
       c.delete(Table.LIFECYCLES.key(directory));
     }
-    if (c.has(FeatureLevel.OBJECT_VERSIONS) && lock(c, directory) != null) {
+    if (c.has(OldLevel.OBJECT_VERSIONS) && lock(c, directory) != null) {
       ancestors(c, directory).forEach(at -> c.delete(Table.LOCK_BUCKETS.key(at, directory)));
     }
   }
 
   /** Whether a directory is in or above a bucket with object lock. */
   public static boolean mayHaveLocks(Tables t, long directory) {
-    return t.level() >= FeatureLevel.OBJECT_VERSIONS
+    return t.level() >= OldLevel.OBJECT_VERSIONS
         && (hasLockBelow(t, directory) || hasLockAbove(t, directory));
   }
 

@@ -2,13 +2,13 @@ package dev.ashlar.master.state.object;
 
 import dev.ashlar.master.state.namespace.PathWalk;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.SafetyDetails;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
@@ -83,7 +83,7 @@ public record KeyPath(List<String> names, List<InodeRow> rows, boolean wantsDire
 
   /** Whether a folder remains only as an old version. */
   public static boolean isDeleted(Tables t, long inode) {
-    return t.level() >= FeatureLevel.BUCKET_HISTORY
+    return t.level() >= OldLevel.BUCKET_HISTORY
         && t.bytes(Inodes.xattrKey(inode, BucketXattrs.DELETED)) != null;
   }
 

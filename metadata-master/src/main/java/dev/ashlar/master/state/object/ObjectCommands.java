@@ -6,6 +6,7 @@ import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.LinkedFiles;
@@ -32,7 +33,6 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
   private static final int MAX_XATTRS = 16;
 
   public MasterReply apply(ObjectCommand command) {
-    c.requireLevel(FeatureLevel.OBJECTS, "Object storage");
     switch (command) {
       case ObjectCommand.PutDirectory m -> {
         return new MasterReply.AttrReply(putDirectory(m));
@@ -103,7 +103,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       noteAttributes(inode);
     }
     xattrs.forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
-    if (c.level() >= FeatureLevel.BUCKET_HISTORY) {
+    if (c.level() >= OldLevel.BUCKET_HISTORY) {
       ObjectLocks.lockFolder(c, inode, ObjectWrite.requestedLock(name), name.parent());
     }
     if (upload != null) {
@@ -193,7 +193,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
   /** Tells watchers, and from level 6 the comparisons of snapshots, that a folder has changed. */
   void noteAttributes(long directory) {
     entries.noteAttributes(directory);
-    if (c.level() >= FeatureLevel.BUCKET_HISTORY) {
+    if (c.level() >= OldLevel.BUCKET_HISTORY) {
       InodeRow row = Inodes.existing(c, directory);
       c.putAttr(row, Attrs.links(row.attr(), row.attr().links(), c.nowNs()));
     }

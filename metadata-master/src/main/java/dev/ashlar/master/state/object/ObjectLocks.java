@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.LockClock;
 import dev.ashlar.master.state.table.LockTerm;
 import dev.ashlar.master.state.table.MaxLock;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
@@ -42,7 +43,7 @@ public final class ObjectLocks {
 
   private static Row row(Tables t, long inode) {
     byte[] value =
-        t.level() < FeatureLevel.OBJECT_VERSIONS
+        t.level() < OldLevel.OBJECT_VERSIONS
             ? null
             : t.bytes(Inodes.xattrKey(inode, ObjectLock.XATTR));
     if (value == null) {
@@ -227,15 +228,14 @@ public final class ObjectLocks {
   }
 
   private static void noteChange(Changes c, long inode) {
-    if (c.level() >= FeatureLevel.BUCKET_HISTORY) {
+    if (c.level() >= OldLevel.BUCKET_HISTORY) {
       Inodes.noteChange(c, inode);
     }
   }
 
   /** A lock decides which of two versions keeps an id, so the file's id is stored first. */
   private static void keepVersionId(Changes c, long inode) {
-    if (c.level() < FeatureLevel.UNIQUE_VERSION_IDS
-        || Inodes.existing(c, inode).attr().isDirectory()) {
+    if (c.level() < OldLevel.UNIQUE_VERSION_IDS || Inodes.existing(c, inode).attr().isDirectory()) {
       return;
     }
     Deque<String> names = new ArrayDeque<>();
@@ -255,7 +255,7 @@ public final class ObjectLocks {
   private static void requireLockable(Changes c, long inode) {
     TreeGuard.requireLive(inode);
     boolean isFolder =
-        c.level() >= FeatureLevel.BUCKET_HISTORY
+        c.level() >= OldLevel.BUCKET_HISTORY
             && Inodes.existing(c, inode).attr().isDirectory()
             && KeyPath.hasDigest(c, inode);
     InodeRow file = isFolder ? Inodes.existing(c, inode) : Inodes.writableFile(c, inode);

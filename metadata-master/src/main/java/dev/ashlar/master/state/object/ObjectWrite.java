@@ -8,12 +8,12 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
@@ -82,7 +82,7 @@ public final class ObjectWrite implements VersionWrite {
   }
 
   public static boolean isMarked(Tables t, Name name) {
-    return t.level() >= FeatureLevel.OBJECT_VERSIONS && name.isObject();
+    return t.level() >= OldLevel.OBJECT_VERSIONS && name.isObject();
   }
 
   /** Refuses a gateway whose root makes the objects of a versioned bucket look like another's. */

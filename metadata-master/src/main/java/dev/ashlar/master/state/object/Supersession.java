@@ -8,6 +8,7 @@ import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.object.VersionChain.Entry;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
@@ -15,7 +16,6 @@ import dev.ashlar.master.state.tree.LinkedFiles;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.BucketSettings;
@@ -97,7 +97,7 @@ final class Supersession {
 
   /** A locked file cannot be renamed, so its id comes from a time that a copy of it has too. */
   private long newId(Attr file, boolean locked) {
-    return locked && c.has(FeatureLevel.BUCKET_HISTORY)
+    return locked && c.has(OldLevel.BUCKET_HISTORY)
         ? Math.max(ObjectVersion.idOf(file), Long.MAX_VALUE - Math.max(0, file.modifiedNs()))
         : ObjectVersion.idOf(file);
   }
@@ -131,7 +131,7 @@ final class Supersession {
     }
     if (archived != null) {
       new Drafts(c).cutOff(archived.attr().inode(), chain.path().bucket());
-      if (c.level() >= FeatureLevel.BUCKET_HISTORY) {
+      if (c.level() >= OldLevel.BUCKET_HISTORY) {
         new LeaseTable(c).end(archived.attr().inode()); // its writer would change the old version
       }
       long directory = archiveDirectory(entries);

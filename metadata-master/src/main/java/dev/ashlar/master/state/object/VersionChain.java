@@ -6,10 +6,10 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
@@ -30,8 +30,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param path of the key
  * @param archive of the directory with the old versions
- * @param uniqueIds false for commands below {@link FeatureLevel#UNIQUE_VERSION_IDS}, for which
- *     "null" names the current file even if an old version has that name
+ * @param uniqueIds false for commands below {@link OldLevel#UNIQUE_VERSION_IDS}, for which "null"
+ *     names the current file even if an old version has that name
  */
 public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniqueIds) {
   /** The start of the name of an old version. */
@@ -61,7 +61,7 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
 
   /** The versions as a command sees them at the cluster's feature level. */
   static VersionChain forCommand(Tables t, KeyPath path) {
-    return of(t, path, t.level() >= FeatureLevel.UNIQUE_VERSION_IDS);
+    return of(t, path, t.level() >= OldLevel.UNIQUE_VERSION_IDS);
   }
 
   private static VersionChain of(Tables t, KeyPath path, boolean uniqueIds) {
@@ -122,7 +122,7 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
   }
 
   private boolean mayBeMerged(Entry old) {
-    return t.level() >= FeatureLevel.REPLICA_ROLES
+    return t.level() >= OldLevel.REPLICA_ROLES
         && t.bytes(Inodes.xattrKey(old.directory, BucketXattrs.MERGED)) != null;
   }
 

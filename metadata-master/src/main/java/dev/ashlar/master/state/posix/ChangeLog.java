@@ -4,9 +4,9 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.PosixReply.ChangeKind;
 import dev.ashlar.protocol.message.PosixReply.EntryChange;
 import dev.ashlar.protocol.message.PosixReply.LoggedChange;
@@ -137,7 +137,7 @@ public final class ChangeLog {
     long next = head.next;
     Map<Long, InodeRow> directories = new HashMap<>();
     for (EntryChange change : changes.get()) {
-      if (next - head.next > CAPACITY_BYTES && c.level() >= FeatureLevel.READ_BUDGET) {
+      if (next - head.next > CAPACITY_BYTES && c.level() >= OldLevel.READ_BUDGET) {
         break; // every reader gets a gap
       }
       byte[] row = RecordCodec.encode(locate(c, client, change, directories));
@@ -175,7 +175,7 @@ public final class ChangeLog {
     InodeRow row = c.inode(directory);
     return row != null
         ? row
-        : Inodes.existing(c.level() < FeatureLevel.OBJECT_EVENTS ? c : c.stored(), directory);
+        : Inodes.existing(c.level() < OldLevel.OBJECT_EVENTS ? c : c.stored(), directory);
   }
 
   private static Row locate(

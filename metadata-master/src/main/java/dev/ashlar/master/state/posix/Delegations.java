@@ -8,13 +8,13 @@ import dev.ashlar.master.state.object.VersionedKey;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.master.state.tree.SnapshotFence;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -144,7 +144,6 @@ public final class Delegations {
    * do not predict those.
    */
   PosixReply.Delegated delegate(long client, PosixCommand.Delegate m, Namespace namespace) {
-    c.requireLevel(FeatureLevel.DELEGATIONS, "Delegating a directory");
     new LeaseGrace(c).requireResumed(m.hold().clientLease());
     long parent = m.directory().parent();
     Row row = Holds.target(c, m.hold()) == 0 ? reserve(client, m.hold()) : of(m.hold());
@@ -200,7 +199,7 @@ public final class Delegations {
    */
   public @Nullable ErrorReply clearWay(
       long client, Consumer<CommandTargets> declared, boolean permitted) {
-    if (!c.has(FeatureLevel.DELEGATIONS) || !any(c)) {
+    if (!c.has(OldLevel.DELEGATIONS) || !any(c)) {
       return null;
     }
     CommandTargets targets = CommandTargets.of(c, declared);

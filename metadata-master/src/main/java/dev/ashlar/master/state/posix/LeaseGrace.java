@@ -7,11 +7,11 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
@@ -63,7 +63,6 @@ public record LeaseGrace(Changes c) {
   }
 
   long open(long client, int graceSeconds) {
-    c.requireLevel(FeatureLevel.GRACE_PERIODS, "A grace period");
     if (graceSeconds < 1 || graceSeconds > PosixCommand.OpenClientLeaseWithGrace.MAX_SECONDS) {
       throw new Refusal(
           ErrorCode.INVALID,
@@ -114,7 +113,7 @@ public record LeaseGrace(Changes c) {
    * reply, or null if nothing was revoked.
    */
   public @Nullable ErrorReply clearWay(Predicate<LeaseGrace> revoke) {
-    return c.has(FeatureLevel.GRACE_PERIODS) && revoke.test(this) ? REVOKED : null;
+    return c.has(OldLevel.GRACE_PERIODS) && revoke.test(this) ? REVOKED : null;
   }
 
   public boolean revokeFor(PosixCommand.HoldFile m) {

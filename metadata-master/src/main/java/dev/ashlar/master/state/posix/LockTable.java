@@ -4,13 +4,13 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -158,7 +158,7 @@ public final class LockTable {
 
   /** Limits the lock owners per file, because each new lock is compared with all of theirs. */
   private static void requireOwnerLimit(Changes c, long clientLease, LockKey key) {
-    if (c.has(FeatureLevel.ENTRY_BUDGET)
+    if (c.has(OldLevel.ENTRY_BUDGET)
         && c.bytes(rowKey(clientLease, key)) == null
         && c.keys(Table.LOCKS.key(key.inode(), kind(key)), MAX_OWNERS).size() == MAX_OWNERS) {
       throw new Refusal(

@@ -6,10 +6,10 @@ import dev.ashlar.master.state.namespace.Acls;
 import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
@@ -35,19 +35,16 @@ public final class PosixCommands {
   }
 
   public MasterReply apply(long client, PosixCommand command) {
-    requireExtents(c);
     return switch (command) {
       case PosixCommand.OpenClientLease _ ->
           new PosixReply.Granted(ClientLeases.open(c, client), null);
       case PosixCommand.OpenClientLeaseWithGrace m ->
           new PosixReply.Granted(new LeaseGrace(c).open(client, m.graceSeconds()), null);
       case PosixCommand.ResumeClientLease m -> {
-        c.requireLevel(FeatureLevel.GRACE_PERIODS, "Resuming a lease");
         ClientLeases.require(c, m.clientLease(), client);
         yield new LeaseGrace(c).resume(m.clientLease());
       }
       case PosixCommand.UrgeRecall m -> {
-        c.requireLevel(FeatureLevel.LEASE_BREAKING, "An urgent recall");
         ClientLeases.require(c, m.hold().clientLease(), client);
         holds.urgeRecall(m.hold(), m.inode());
         yield new MasterReply.Done();
@@ -57,7 +54,6 @@ public final class PosixCommands {
         yield new Delegations(c).delegate(client, m, namespace);
       }
       case PosixCommand.ReturnDelegation m -> {
-        c.requireLevel(FeatureLevel.DELEGATIONS, "Returning a delegation");
         ClientLeases.require(c, m.hold().clientLease(), client);
         new Delegations(c).giveBack(m.hold());
         yield new MasterReply.Done();
@@ -74,7 +70,6 @@ public final class PosixCommands {
         yield holds.hold(client, m.hold(), inode, PosixCommand.LeaseWish.IF_FREE, 0);
       }
       case PosixCommand.CreateUnnamed m -> {
-        c.requireLevel(FeatureLevel.UNNAMED_FILES, "Creating a file without a name");
         dropHolds(client, m.hold().clientLease(), m.dropped());
         long inode = writers.makeUnnamed(m.file());
         new PendingCharges(c).chargeTo(m.file().parent(), inode);
@@ -100,14 +95,10 @@ public final class PosixCommands {
     };
   }
 
-  public static void requireExtents(Changes c) {
-    c.requireLevel(FeatureLevel.EXTENTS, "Sharing, locking or watching files");
-  }
-
   /** Drops the given holds, after checking the client lease. */
   private void dropHolds(long client, long clientLease, long[] ids) {
     ClientLeases.require(c, clientLease, client);
-    if (c.has(FeatureLevel.ENTRY_BUDGET) && ids.length > MAX_DROPPED_HOLDS) {
+    if (c.has(OldLevel.ENTRY_BUDGET) && ids.length > MAX_DROPPED_HOLDS) {
       throw new Refusal(
           ErrorCode.TOO_LARGE, "One command can drop at most " + MAX_DROPPED_HOLDS + " holds");
     }
@@ -117,7 +108,6 @@ public final class PosixCommands {
   }
 
   private MasterReply renameWithWhiteout(PosixCommand.RenameWithWhiteout m) {
-    c.requireLevel(FeatureLevel.WHITEOUTS, "Renaming with a whiteout");
     Command.Rename rename = m.rename();
     if (rename.exchange()) {
       throw new Refusal(ErrorCode.INVALID, "A rename cannot both exchange and leave a whiteout");

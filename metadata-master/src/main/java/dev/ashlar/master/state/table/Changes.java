@@ -77,7 +77,7 @@ public final class Changes extends Tables {
     level = before.level();
     reads().limitTo(budget, level);
     boolean corrected =
-        level >= FeatureLevel.CLOCK_RECOVERY && before.row().timeNs() - timeNs > MAX_SKEW_NS;
+        level >= OldLevel.CLOCK_RECOVERY && before.row().timeNs() - timeNs > MAX_SKEW_NS;
     nowNs = corrected ? timeNs : Math.max(before.row().timeNs(), timeNs);
     counters = new ClusterCounters(before.row(), nowNs);
     undo = new UndoLog(txn);
@@ -127,7 +127,7 @@ public final class Changes extends Tables {
 
   /** Whether the sender is a client without this role. Always false below feature level 5. */
   public boolean lacksRole(IdentityRole needed) {
-    return level >= FeatureLevel.GUARDS && caller != null && role != needed;
+    return level >= OldLevel.GUARDS && caller != null && role != needed;
   }
 
   /**
@@ -135,7 +135,7 @@ public final class Changes extends Tables {
    * process. Entries below level 4 were written without a bound and must replay that way.
    */
   public int budget() {
-    return has(FeatureLevel.ENTRY_BUDGET) ? budget.left() : Integer.MAX_VALUE;
+    return has(OldLevel.ENTRY_BUDGET) ? budget.left() : Integer.MAX_VALUE;
   }
 
   /**
@@ -146,7 +146,7 @@ public final class Changes extends Tables {
   }
 
   public void spend(int units) {
-    budget.spend(has(FeatureLevel.ENTRY_BUDGET) ? units : 0);
+    budget.spend(has(OldLevel.ENTRY_BUDGET) ? units : 0);
   }
 
   /**
@@ -154,7 +154,7 @@ public final class Changes extends Tables {
    * update above the changed inodes. Commands call this between their items.
    */
   public void spendReads() {
-    if (level >= FeatureLevel.READ_BUDGET) {
+    if (level >= OldLevel.READ_BUDGET) {
       budget.spendReads(this);
     }
   }
@@ -180,7 +180,7 @@ public final class Changes extends Tables {
   }
 
   private void store(Continuation.Owner under, Continuation continuation) {
-    Caller sender = role == IdentityRole.MASTER && level >= FeatureLevel.GUARDS ? null : caller;
+    Caller sender = role == IdentityRole.MASTER && level >= OldLevel.GUARDS ? null : caller;
     insert(
         Table.CONTINUATIONS.key(under.client(), under.seq(), counters.nextEpoch()),
         new Continuation.Row(continuation, sender));
@@ -234,7 +234,7 @@ public final class Changes extends Tables {
   }
 
   private void flushUsage() {
-    if (!has(FeatureLevel.QUOTAS)) {
+    if (!has(OldLevel.QUOTAS)) {
       return;
     }
     Set<Long> changed = new LinkedHashSet<>(inodes.keySet());

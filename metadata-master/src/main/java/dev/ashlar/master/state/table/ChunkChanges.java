@@ -7,7 +7,6 @@ import dev.ashlar.master.state.table.Rows.DeletionRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.store.WriteTxn;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Invariant;
 import java.util.Map;
 import java.util.Objects;
@@ -93,7 +92,7 @@ public final class ChunkChanges {
           int width = group.members().length;
           return new Counts(
               Counts.none(width),
-              c.level() < FeatureLevel.JOURNAL
+              c.level() < OldLevel.JOURNAL
                   ? null
                   : DigestRow.computed(DigestRow.Sums.none(width), c.nowNs()));
         });
@@ -142,7 +141,7 @@ public final class ChunkChanges {
 
   private boolean keepForBackup(ChunkRow row) {
     ChunkEntry old =
-        c.has(FeatureLevel.PINNED_BACKUPS) ? c.stored().chunkEntry(row.group(), row.chunk()) : null;
+        c.has(OldLevel.PINNED_BACKUPS) ? c.stored().chunkEntry(row.group(), row.chunk()) : null;
     if (old == null || old.row() == null) {
       return false;
     }

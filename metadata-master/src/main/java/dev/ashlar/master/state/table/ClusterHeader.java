@@ -14,7 +14,7 @@ import java.nio.ByteBuffer;
  */
 record ClusterHeader(ClusterRow row, int level) {
   static final ClusterHeader NEW =
-      new ClusterHeader(new ClusterRow(0, "", 0, 2, 1, 1, 1, 0, 0, 0, 0, 0), FeatureLevel.INITIAL);
+      new ClusterHeader(new ClusterRow(0, "", 0, 2, 1, 1, 1, 0, 0, 0, 0, 0), OldLevel.INITIAL);
 
   ClusterHeader {
     if (level > FeatureLevel.LATEST) {
@@ -31,7 +31,7 @@ record ClusterHeader(ClusterRow row, int level) {
     ByteBuffer in = ByteBuffer.wrap(value);
     try {
       ClusterRow row = RecordCodec.decode(ClusterRow.class, in);
-      return new ClusterHeader(row, in.hasRemaining() ? in.get() : FeatureLevel.INITIAL);
+      return new ClusterHeader(row, in.hasRemaining() ? in.get() : OldLevel.INITIAL);
     } catch (DecodeException e) {
       throw new StoreException("Cannot decode the cluster row: " + e.getMessage(), e);
     }
@@ -39,7 +39,7 @@ record ClusterHeader(ClusterRow row, int level) {
 
   byte[] encode() {
     byte[] value = Encoding.encode(row);
-    return level == FeatureLevel.INITIAL
+    return level == OldLevel.INITIAL
         ? value
         : ByteBuffer.allocate(value.length + 1).put(value).put((byte) level).array();
   }

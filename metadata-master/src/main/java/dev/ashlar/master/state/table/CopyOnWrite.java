@@ -3,7 +3,6 @@ package dev.ashlar.master.state.table;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.store.WriteTxn;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -68,7 +67,7 @@ final class CopyOnWrite {
     }
     boolean kept =
         RowHistory.isKept(key)
-            || (RowHistory.isSetting(key) && stored.level() >= FeatureLevel.FROZEN_SETTINGS);
+            || (RowHistory.isSetting(key) && stored.level() >= OldLevel.FROZEN_SETTINGS);
     SnapshotRow snapshot = kept ? newest() : null;
     if (snapshot == null || Keys.number(key, 0) >= snapshot.nextInode()) {
       return;

@@ -4,7 +4,6 @@ import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.store.WriteTxn;
-import dev.ashlar.protocol.FeatureLevel;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -78,7 +77,7 @@ public final class FileMapChanges {
     if (file == null) {
       c.setMember(Table.DELETED_FILES.key(inode), map != null);
     }
-    if (!created && c.has(FeatureLevel.QUOTAS) && UsageLedger.cursor(c) != 0) {
+    if (!created && c.has(OldLevel.QUOTAS) && UsageLedger.cursor(c) != 0) {
       byte[] key = Table.REWRITTEN_FILES.key(inode);
       if (c.hasRetiredExtents(inode) || Origin.replaced(c, inode) != null) {
         txn.put(

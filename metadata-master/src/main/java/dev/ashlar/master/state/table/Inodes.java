@@ -32,7 +32,7 @@ public final class Inodes {
   /** Counts one step of a walk towards the root, and refuses one that is too deep. */
   public static void requireDepth(Tables t, int levels) {
     t.reads().count(1);
-    if (levels > MAX_DEPTH && t.level() >= FeatureLevel.ENTRY_BUDGET) {
+    if (levels > MAX_DEPTH && t.level() >= OldLevel.ENTRY_BUDGET) {
       throw new Refusal(
           ErrorCode.TOO_LARGE,
           "The directory is more than " + MAX_DEPTH + " levels deep: move it up first");
@@ -101,14 +101,14 @@ public final class Inodes {
     if (!isStorable(t, name)) {
       throw new Refusal(
           ErrorCode.INVALID,
-          FeatureLevel.tooLow(t.level(), FeatureLevel.BYTE_NAMES, "A name that is not UTF-8"));
+          FeatureLevel.tooLow(t.level(), OldLevel.BYTE_NAMES, "A name that is not UTF-8"));
     }
   }
 
   /** Whether the text has no NUL, and this feature level can store its non-UTF-8 bytes. */
   public static boolean isStorable(Tables t, String text) {
     return !FileNames.hasEscapes(text)
-        || (t.level() >= FeatureLevel.BYTE_NAMES && FileNames.isByteString(text));
+        || (t.level() >= OldLevel.BYTE_NAMES && FileNames.isByteString(text));
   }
 
   /** Like {@link Tables#entry}, for a name that has not been checked. */
@@ -127,10 +127,10 @@ public final class Inodes {
   /** Parses a policy that a client wants to store. */
   public static Policy requestedPolicy(Tables t, String text) {
     Policy policy = policy(text);
-    if (policy.ssd() && t.level() < FeatureLevel.DEVICE_CLASSES) {
+    if (policy.ssd() && t.level() < OldLevel.DEVICE_CLASSES) {
       throw new Refusal(
           ErrorCode.UNSUPPORTED_VERSION,
-          FeatureLevel.tooLow(t.level(), FeatureLevel.DEVICE_CLASSES, "Policy " + policy));
+          FeatureLevel.tooLow(t.level(), OldLevel.DEVICE_CLASSES, "Policy " + policy));
     }
     return policy;
   }
@@ -220,7 +220,7 @@ public final class Inodes {
 
   /** Removes the file capabilities, which must not pass to other content or another owner. */
   public static void dropCapability(Changes c, long inode) {
-    if (c.level() >= FeatureLevel.POSIX_PERMISSIONS) {
+    if (c.level() >= OldLevel.POSIX_PERMISSIONS) {
       c.delete(xattrKey(inode, Attrs.CAPABILITY));
     }
   }
@@ -228,10 +228,10 @@ public final class Inodes {
   /** Removes the extended attributes that hold only for the present content of a file. */
   public static void dropContentXattrs(Changes c, long inode) {
     dropCapability(c, inode);
-    if (c.level() >= FeatureLevel.OBJECTS) {
+    if (c.level() >= OldLevel.OBJECTS) {
       c.delete(xattrKey(inode, ObjectCommand.DIGEST));
     }
-    if (c.level() >= FeatureLevel.OBJECT_VERSIONS) {
+    if (c.level() >= OldLevel.OBJECT_VERSIONS) {
       c.delete(xattrKey(inode, ObjectCommand.CONTENT_VERSION));
     }
   }

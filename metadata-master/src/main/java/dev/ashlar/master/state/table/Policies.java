@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.table;
 
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import java.util.concurrent.ConcurrentHashMap;
@@ -41,9 +40,7 @@ public final class Policies {
    * parity, or from level 7 on at least one parity block.
    */
   public static boolean standsIn(int level, Policy code, Policy wanted) {
-    int parity = level >= FeatureLevel.CLIENT_SHARE ? Math.min(1, wanted.m()) : wanted.m();
-    return level >= FeatureLevel.NARROW_RELOCATION
-        && NarrowPolicy.isNarrow(code)
-        && code.m() >= parity;
+    int parity = level >= OldLevel.CLIENT_SHARE ? Math.min(1, wanted.m()) : wanted.m();
+    return level >= OldLevel.NARROW_RELOCATION && NarrowPolicy.isNarrow(code) && code.m() >= parity;
   }
 }

@@ -1,7 +1,6 @@
 package dev.ashlar.master.state.table;
 
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 
 /**
  * Counts the rows that directory walks read, to bound the work of one log entry. Walks report a
@@ -20,7 +19,7 @@ public final class ReadMeter {
 
   /** Sets the limit for an entry with this budget. Earlier levels replay without one. */
   public ReadMeter limitTo(int budget, int level) {
-    limit = level < FeatureLevel.READ_BUDGET ? Long.MAX_VALUE : (long) MAX_ROWS_PER_UNIT * budget;
+    limit = level < OldLevel.READ_BUDGET ? Long.MAX_VALUE : (long) MAX_ROWS_PER_UNIT * budget;
     return this;
   }
 

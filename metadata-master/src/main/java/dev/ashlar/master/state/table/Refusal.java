@@ -3,7 +3,6 @@ package dev.ashlar.master.state.table;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.TypedError;
 import java.util.function.Supplier;
@@ -58,7 +57,7 @@ public final class Refusal extends RuntimeException {
 
   /** The reply to store for a command, in the format of the cluster's feature level. */
   public Failure reply(Tables t) {
-    return t.level() < FeatureLevel.ERROR_REASONS ? reply().withoutReason() : reply();
+    return t.level() < OldLevel.ERROR_REASONS ? reply().withoutReason() : reply();
   }
 
   public AshlarException exception() {

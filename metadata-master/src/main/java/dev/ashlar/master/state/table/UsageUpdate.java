@@ -5,7 +5,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.UsageLedger.Change;
 import dev.ashlar.master.state.table.UsageLedger.Share;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -43,7 +42,7 @@ final class UsageUpdate {
     }
     UsageUpdate update = new UsageUpdate(c);
     boolean anyPending =
-        c.level() >= FeatureLevel.PENDING_USAGE
+        c.level() >= OldLevel.PENDING_USAGE
             && !(c.pendingCharges().isEmpty() && c.keys(Table.PENDING_CHARGES.key(), 1).isEmpty());
     for (long inode : changed) {
       InodeRow old = inode < firstNew ? c.stored().inode(inode) : null;

@@ -3,10 +3,10 @@ package dev.ashlar.master.state.tree;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -28,7 +28,7 @@ public record DirectorySettings(Attr directory, boolean quota, boolean schedule,
   /** Refuses the removal unless the sender has the right to change each of these settings. */
   public void requireRemovable(Changes c) {
     Caller caller = c.caller();
-    if (caller == null || c.level() < FeatureLevel.GUARDS) {
+    if (caller == null || c.level() < OldLevel.GUARDS) {
       return;
     }
     if (quota && c.lacksRole(IdentityRole.ADMIN)) {

@@ -10,7 +10,6 @@ import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Subtree;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.MasterReply;
@@ -68,7 +67,6 @@ public final class FrozenSettings {
 
   /** Restores a schedule with all its settings. Never replaces one, which could lower retention. */
   static MasterReply restoreSchedule(Changes c, TreeCommand.RestoreSchedule m) {
-    c.requireLevel(FeatureLevel.FROZEN_SETTINGS, "Restoring a schedule");
     Inodes.directory(c, m.directory());
     byte[] key = Table.SCHEDULES.key(m.directory(), "");
     if (c.bytes(key) != null) {

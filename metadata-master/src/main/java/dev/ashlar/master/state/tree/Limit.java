@@ -4,10 +4,10 @@ import dev.ashlar.master.state.object.KeyPath;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.TreeReply.Totals;
@@ -168,8 +168,7 @@ record Limit(long directory, Quotas.Row quota, long allowanceBytes, long allowan
   }
 
   private String oldVersions(Changes c) {
-    long bytes =
-        c.level() < FeatureLevel.TENANT_GUARDS ? 0 : QuotaUse.oldVersionBytes(c, directory);
+    long bytes = c.level() < OldLevel.TENANT_GUARDS ? 0 : QuotaUse.oldVersionBytes(c, directory);
     return bytes == 0 ? "" : ", delete old S3 versions (they hold " + bytes + " bytes)";
   }
 

@@ -4,12 +4,12 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ErrorReply;
 import java.util.List;
 import java.util.Set;
@@ -23,7 +23,7 @@ public record LinkedFiles(Changes c) {
   private static final int EXAMINED_NAMES = 64;
 
   boolean apply() {
-    return c.level() >= FeatureLevel.PENDING_USAGE && Quotas.any(c);
+    return c.level() >= OldLevel.PENDING_USAGE && Quotas.any(c);
   }
 
   private Set<Long> quotas(long directory) {

@@ -6,7 +6,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +20,6 @@ final class Overdrafts {
   private Overdrafts() {}
 
   static MasterReply set(Changes c, TreeCommand.Overdraw m) {
-    c.requireLevel(FeatureLevel.PENDING_USAGE, "Exceeding a quota during a restore");
     long client = c.owner().client();
     c.delete(Table.OVERDRAFTS.key(client, m.directory()));
     if (m.bytes() != 0 || m.files() != 0) {

@@ -4,9 +4,9 @@ import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.PendingCharge;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.Reservation;
 import dev.ashlar.protocol.message.TreeReply.Totals;
@@ -30,7 +30,7 @@ public record PendingCharges(Changes c) {
 
   /** Charges an unnamed file to a directory, or to none for 0. */
   public void chargeTo(long directory, long inode) {
-    if (directory != 0 && c.level() >= FeatureLevel.PENDING_USAGE) {
+    if (directory != 0 && c.level() >= OldLevel.PENDING_USAGE) {
       PendingCharge old = of(inode);
       c.pendingCharges()
           .put(
@@ -41,7 +41,7 @@ public record PendingCharges(Changes c) {
 
   /** Like {@link #chargeTo}, for a new file that may replace another when it gets its name. */
   public void stageIn(long directory, long inode) {
-    if (directory != 0 && c.level() >= FeatureLevel.PENDING_USAGE) {
+    if (directory != 0 && c.level() >= OldLevel.PENDING_USAGE) {
       c.pendingCharges()
           .put(inode, PendingCharge.in(directory).reserving(0, PendingCharge.UNKNOWN));
     }
@@ -67,7 +67,7 @@ public record PendingCharges(Changes c) {
    */
   public boolean reserve(AllocateChunks m) {
     InodeRow file =
-        c.level() >= FeatureLevel.PENDING_USAGE && Quotas.any(c) ? c.inode(m.inode()) : null;
+        c.level() >= OldLevel.PENDING_USAGE && Quotas.any(c) ? c.inode(m.inode()) : null;
     if (file == null) {
       return false;
     }
@@ -137,7 +137,7 @@ public record PendingCharges(Changes c) {
 
   /** Ends the reservation of a file. */
   public void release(long inode) {
-    PendingCharge old = c.level() >= FeatureLevel.PENDING_USAGE ? PendingCharge.of(c, inode) : null;
+    PendingCharge old = c.level() >= OldLevel.PENDING_USAGE ? PendingCharge.of(c, inode) : null;
     InodeRow file = old == null ? null : c.inode(inode);
     if (old != null && file != null) {
       c.pendingCharges().put(inode, old.reserving(0, replacedAfterCommit(file, old)));

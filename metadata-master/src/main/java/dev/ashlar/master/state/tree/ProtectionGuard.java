@@ -10,6 +10,7 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.LockClock;
 import dev.ashlar.master.state.table.LockTerm;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
@@ -20,7 +21,6 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
@@ -106,7 +106,7 @@ public final class ProtectionGuard {
       // Lifecycle rules may move a locked object. The command itself refuses to lower its parity.
       case ExtentCommand.Transition m when ObjectLocks.isLocked(t, m.change().inode()) -> {}
       case ExtentCommand.SetFilePolicy m
-          when t.level() >= FeatureLevel.BUCKET_HISTORY && ObjectLocks.isLocked(t, m.inode()) -> {}
+          when t.level() >= OldLevel.BUCKET_HISTORY && ObjectLocks.isLocked(t, m.inode()) -> {}
       case Command.SetXattr m -> requireXattrChangeable(t, m.inode(), m.name(), changed);
       // Without its digest, a locked folder would no longer be an object.
       case Command.RemoveXattr m
@@ -219,7 +219,7 @@ public final class ProtectionGuard {
    */
   public static void requireChangeable(Changes c, long parent, String name) {
     requireSnapshotsIntact(c, parent, name);
-    EntryRow entry = c.level() < FeatureLevel.OBJECT_VERSIONS ? null : c.entry(parent, name);
+    EntryRow entry = c.level() < OldLevel.OBJECT_VERSIONS ? null : c.entry(parent, name);
     if (entry != null) {
       ObjectLocks.requireUnlocked(c, entry.inode());
     }
@@ -237,7 +237,7 @@ public final class ProtectionGuard {
       new StoreGuard(c).requireChangeable(parent, name);
     } else if (name.equals(SnapshotIds.DIRECTORY)
         && c.entry(parent, name) == null
-        && !(c.level() >= FeatureLevel.BUCKET_HISTORY && LockTable.holdsTree(c, parent))) {
+        && !(c.level() >= OldLevel.BUCKET_HISTORY && LockTable.holdsTree(c, parent))) {
       for (byte[] key :
           c.keys(
               Table.SNAPSHOT_NAMES.key(parent),

@@ -1,9 +1,9 @@
 package dev.ashlar.master.state.tree;
 
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.message.TreeReply.PendingUsage;
 import dev.ashlar.protocol.message.TreeReply.Totals;
@@ -16,7 +16,7 @@ import dev.ashlar.protocol.message.TreeReply.Totals;
 public record QuotaUse(Totals named, PendingUsage pending, long replacingBytes) {
   public static QuotaUse of(Tables t, long directory) {
     Totals named = UsageLedger.of(t, directory).totals();
-    if (t.level() < FeatureLevel.PENDING_USAGE) {
+    if (t.level() < OldLevel.PENDING_USAGE) {
       return new QuotaUse(named, PendingUsage.NONE, 0);
     }
     t.reads().count(6);

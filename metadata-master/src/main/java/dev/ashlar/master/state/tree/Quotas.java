@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.PendingCharge;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
@@ -16,7 +17,6 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
@@ -164,7 +164,7 @@ public final class Quotas {
         UsageLedger.charge(old, c.fileMap(old.inode()))
             .plus(UsageLedger.of(c, old.inode()).totals());
     long kept =
-        c.level() >= FeatureLevel.PENDING_USAGE && Holds.isHeld(c, old.inode())
+        c.level() >= OldLevel.PENDING_USAGE && Holds.isHeld(c, old.inode())
             ? freed.allocatedBytes()
             : 0;
     Limit.require(

@@ -4,6 +4,7 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.ReadMeter;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.SnapshotRow;
@@ -11,7 +12,6 @@ import dev.ashlar.master.state.table.Subtree;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.names.ScheduledNames;
@@ -33,14 +33,14 @@ final class ReceiveFence {
   private ReceiveFence() {}
 
   static void created(Changes c, SnapshotRow snapshot) {
-    if (c.level() >= FeatureLevel.RECEIVE_FENCE && snapshot.name().equals(ReceiveMarker.NAME)) {
+    if (c.level() >= OldLevel.RECEIVE_FENCE && snapshot.name().equals(ReceiveMarker.NAME)) {
       c.put(Table.RECEIVES.key(snapshot.directory()), new SnapshotRow.Ref(snapshot.id()));
       new ReplicaRoles(c).setReceiving(snapshot.directory(), true);
     }
   }
 
   static void deleted(Changes c, SnapshotRow snapshot) {
-    if (c.level() >= FeatureLevel.RECEIVE_FENCE && snapshot.name().equals(ReceiveMarker.NAME)) {
+    if (c.level() >= OldLevel.RECEIVE_FENCE && snapshot.name().equals(ReceiveMarker.NAME)) {
       c.delete(Table.RECEIVES.key(snapshot.directory()));
       new ReplicaRoles(c).setReceiving(snapshot.directory(), false);
     }
@@ -48,7 +48,7 @@ final class ReceiveFence {
 
   /** Refuses a snapshot that would capture an unfinished receive. */
   static void check(Changes c, TreeCommand.CreateSnapshot m, @Nullable SnapshotRow replaced) {
-    if (c.level() < FeatureLevel.RECEIVE_FENCE
+    if (c.level() < OldLevel.RECEIVE_FENCE
         || isSafety(c, m.name())
         || m.name().equals(ReceiveMarker.NAME)
         || (replaced != null && replaced.name().equals(ReceiveMarker.NAME))) {
@@ -70,7 +70,7 @@ final class ReceiveFence {
   /** Safety snapshots, taken before a restore or a receive, are exempt from the fence. */
   private static boolean isSafety(Tables t, String name) {
     return name.startsWith("before-")
-        && (t.level() < FeatureLevel.BUCKET_HISTORY || SnapshotNames.isGenerated(name));
+        && (t.level() < OldLevel.BUCKET_HISTORY || SnapshotNames.isGenerated(name));
   }
 
   /** Delays a scheduled snapshot while a receive runs below it. Delay and search are bounded. */

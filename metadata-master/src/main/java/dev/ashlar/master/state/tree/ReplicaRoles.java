@@ -3,6 +3,7 @@ package dev.ashlar.master.state.tree;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
@@ -10,7 +11,6 @@ import dev.ashlar.master.state.table.ReplicaRow;
 import dev.ashlar.master.state.table.ReplicaRow.Subject;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -28,7 +28,7 @@ import java.util.Map;
  */
 public record ReplicaRoles(Changes c) {
   private boolean applies() {
-    return c.has(FeatureLevel.REPLICA_ROLES);
+    return c.has(OldLevel.REPLICA_ROLES);
   }
 
   /** A hold without a note only reserves a snapshot that is being sent. */
@@ -99,9 +99,6 @@ public record ReplicaRoles(Changes c) {
 
   /** All roles but those of ordinary sources, at any feature level. */
   public static Map<Subject, ReplicaRow> all(Tables t) {
-    if (t.level() < FeatureLevel.REPLICA_ROLES) {
-      return fromHolds(t);
-    }
     Map<Subject, ReplicaRow> rows = new LinkedHashMap<>();
     t.all(ReplicaRow.class, Table.REPLICAS.key())
         .forEach(found -> rows.put(Subject.of(found.key()), found.row()));

@@ -3,6 +3,7 @@ package dev.ashlar.master.state.tree;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
@@ -55,7 +56,7 @@ public record SafetySnapshots(Changes c) {
   }
 
   private static List<Row> rows(Tables t, byte[] prefix) {
-    return t.level() < FeatureLevel.SAFETY_SNAPSHOTS ? List.of() : t.rows(Row.class, prefix);
+    return t.level() < OldLevel.SAFETY_SNAPSHOTS ? List.of() : t.rows(Row.class, prefix);
   }
 
   /** The data that only safety snapshots keep, as far as it has been counted. */
@@ -64,7 +65,7 @@ public record SafetySnapshots(Changes c) {
   }
 
   public static boolean includes(Tables t, SnapshotRow snapshot) {
-    return t.level() >= FeatureLevel.SAFETY_SNAPSHOTS && t.bytes(key(snapshot)) != null;
+    return t.level() >= OldLevel.SAFETY_SNAPSHOTS && t.bytes(key(snapshot)) != null;
   }
 
   private static byte[] key(SnapshotRow snapshot) {
@@ -109,7 +110,6 @@ public record SafetySnapshots(Changes c) {
   }
 
   Message create(TreeCommand.CreateSafetySnapshot m) {
-    c.requireLevel(FeatureLevel.SAFETY_SNAPSHOTS, "A safety snapshot");
     if (m.name().equals(ReceiveMarker.NAME) || m.name().startsWith(ScheduledNames.PREFIX)) {
       throw new Refusal(ErrorCode.INVALID, "The name " + m.name() + " is reserved");
     }

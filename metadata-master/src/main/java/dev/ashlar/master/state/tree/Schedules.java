@@ -4,11 +4,11 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
@@ -100,7 +100,7 @@ public final class Schedules {
     if (old == null || !old.appliesTo(c, m.directory(), m.volume())) {
       // A 0.4.0 client renames a volume by setting the schedule that it listed under the old name.
       long file =
-          c.level() < FeatureLevel.SCHEDULE_RETENTION ? 0 : inodeOf(c, m.directory(), m.volume());
+          c.level() < OldLevel.SCHEDULE_RETENTION ? 0 : inodeOf(c, m.directory(), m.volume());
       old =
           file == 0
               ? null
@@ -131,12 +131,12 @@ public final class Schedules {
     if (c.bytes(key) == null) {
       requireRoom(c);
     }
-    if (c.level() < FeatureLevel.SCHEDULE_RETENTION) {
+    if (c.level() < OldLevel.SCHEDULE_RETENTION) {
       c.put(key, new Level4Row(m.everyMs(), m.keep()));
     } else {
       Caller caller = c.caller();
       boolean limited =
-          c.level() >= FeatureLevel.TENANT_GUARDS && caller != null && caller.isRestricted();
+          c.level() >= OldLevel.TENANT_GUARDS && caller != null && caller.isRestricted();
       new Row(
               m.everyMs(),
               m.keep(),
@@ -195,7 +195,7 @@ public final class Schedules {
   public static void beforeRename(
       Changes c, long directory, String name, long replaced, long file) {
     Row row =
-        c.level() < FeatureLevel.SCHEDULE_RETENTION
+        c.level() < OldLevel.SCHEDULE_RETENTION
             ? null
             : c.get(Row.class, Table.SCHEDULES.key(directory, name));
     if (row != null

@@ -4,12 +4,12 @@ import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.ReadMeter;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Subtree;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import java.util.ArrayList;
 import java.util.List;
@@ -57,7 +57,7 @@ public final class SnapshotFence {
   }
 
   private static boolean isFromTheFuture(Changes c, Row fence) {
-    return c.level() >= FeatureLevel.CLOCK_RECOVERY
+    return c.level() >= OldLevel.CLOCK_RECOVERY
         && fence.untilNs - c.cluster().timeNs() > Changes.MAX_SKEW_NS;
   }
 

@@ -3,13 +3,13 @@ package dev.ashlar.master.state.tree;
 import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.ReservedNames;
 import dev.ashlar.protocol.message.Command;
@@ -37,7 +37,7 @@ public final class StoreGuard {
   }
 
   private boolean applies() {
-    return c.has(FeatureLevel.VOLUME_STORES) && c.lacksRole(IdentityRole.MASTER);
+    return c.has(OldLevel.VOLUME_STORES) && c.lacksRole(IdentityRole.MASTER);
   }
 
   /** Checks what a command changes besides content and entries. */
@@ -79,7 +79,7 @@ public final class StoreGuard {
   }
 
   private boolean isGuarded(long directory) {
-    return c.has(FeatureLevel.VOLUME_STORES) && Quotas.isVolumeDirectory(c, directory);
+    return c.has(OldLevel.VOLUME_STORES) && Quotas.isVolumeDirectory(c, directory);
   }
 
   /** The job would change a file as a master, if it took it for a log or for another store's. */

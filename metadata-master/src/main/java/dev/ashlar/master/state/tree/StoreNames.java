@@ -3,12 +3,12 @@ package dev.ashlar.master.state.tree;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.names.ReservedNames;
 import dev.ashlar.protocol.message.Attr;
@@ -42,7 +42,7 @@ public record StoreNames(Tables t) {
 
   public boolean isReserved(long parent, String name) {
     return VolumeFiles.isReserved(name)
-        && t.level() >= FeatureLevel.VOLUME_STORES
+        && t.level() >= OldLevel.VOLUME_STORES
         && Quotas.isVolumeDirectory(t, parent);
   }
 
@@ -57,7 +57,7 @@ public record StoreNames(Tables t) {
   }
 
   private Answer search(long inode, Predicate<String> wanted) {
-    InodeRow file = t.level() < FeatureLevel.VOLUME_STORES ? null : t.inode(inode);
+    InodeRow file = t.level() < OldLevel.VOLUME_STORES ? null : t.inode(inode);
     if (file != null && isReserved(file.parent(), file.name()) && wanted.test(file.name())) {
       return Answer.YES;
     }
@@ -125,7 +125,7 @@ public record StoreNames(Tables t) {
    * costly to tell. The search skips the names of all volumes without a lock or hold.
    */
   public boolean mayBeLocked(long inode) {
-    InodeRow file = t.level() < FeatureLevel.VOLUME_STORES ? null : t.inode(inode);
+    InodeRow file = t.level() < OldLevel.VOLUME_STORES ? null : t.inode(inode);
     if (file == null) {
       return false;
     }

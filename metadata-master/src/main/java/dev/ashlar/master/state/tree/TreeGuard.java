@@ -3,6 +3,7 @@ package dev.ashlar.master.state.tree;
 import dev.ashlar.master.state.object.ArchiveGuard;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
@@ -10,7 +11,6 @@ import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
@@ -60,7 +60,7 @@ public final class TreeGuard {
 
   /** Runs the checks of a command, once the usage ledger knows the quotas and the depths. */
   public void check(Consumer<TreeGuard> checks) {
-    if (c.has(FeatureLevel.QUOTAS) && UsageLedger.cursor(c) != 0) {
+    if (c.has(OldLevel.QUOTAS) && UsageLedger.cursor(c) != 0) {
       checks.accept(this);
     }
   }

@@ -5,11 +5,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.master.state.object.KeyPath;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
 import dev.ashlar.protocol.message.ObjectCommand;
 import java.util.regex.Matcher;
@@ -30,7 +30,7 @@ public record Upload(long area, long bucket, long directory) {
 
   /** The upload whose parts are in a directory, if there is one. */
   static @Nullable Upload in(Tables t, long directory) {
-    InodeRow upload = t.level() < FeatureLevel.PENDING_USAGE ? null : t.inode(directory);
+    InodeRow upload = t.level() < OldLevel.PENDING_USAGE ? null : t.inode(directory);
     InodeRow all = upload == null ? null : t.inode(upload.parent());
     if (all == null || !INODE.matcher(all.name()).matches()) {
       return null;

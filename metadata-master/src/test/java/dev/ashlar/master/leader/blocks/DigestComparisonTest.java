@@ -15,6 +15,7 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.DigestRow;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
@@ -25,7 +26,6 @@ import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.Checksums;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
@@ -69,7 +69,7 @@ final class DigestComparisonTest {
   void fill() throws AshlarException {
     metadata.proposeAndWait(
         new ContentLogCommand.InitAtLevel(
-            new LogCommand.InitCluster(7, "mirror-1", 1, new byte[32]), FeatureLevel.EXTENTS));
+            new LogCommand.InitCluster(7, "mirror-1", 1, new byte[32]), OldLevel.EXTENTS));
     metadata.proposeAndWait(new LogCommand.RegisterServer("s", "s:1", "", 0));
     metadata.proposeAndWait(new LogCommand.RegisterDisk(DISK, "s", "/d", "", 1L << 40, false));
     metadata.proposeAndWait(new LogCommand.CreateGroup("mirror-1", new long[] {DISK}));
@@ -81,7 +81,7 @@ final class DigestComparisonTest {
         sum += term(row.chunk());
       }
     });
-    metadata.proposeAndWait(new ContentLogCommand.RaiseLevel(FeatureLevel.JOURNAL));
+    metadata.proposeAndWait(new ContentLogCommand.RaiseLevel(OldLevel.JOURNAL));
   }
 
   private static long term(long chunk) {
