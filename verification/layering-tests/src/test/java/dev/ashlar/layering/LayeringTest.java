@@ -256,12 +256,12 @@ class LayeringTest {
   static final ArchRule NOTHING_CURRENT_USES_THE_LEVEL_1_STATE =
       ArchRuleDefinition.noClasses()
           .that()
-          .resideOutsideOfPackage("dev.ashlar.master.state.level1")
+          .resideOutsideOfPackage("dev.ashlar.master.state.migration")
           .and()
           .haveNameNotMatching(".*\\.MetadataState(\\$.*)?")
           .should()
           .dependOnClassesThat()
-          .resideInAPackage("dev.ashlar.master.state.level1");
+          .resideInAPackage("dev.ashlar.master.state.migration");
 
   @ArchTest
   static final ArchRule STATE_DOES_NOT_USE_ITS_READERS =
@@ -282,10 +282,11 @@ class LayeringTest {
   static final ArchRule LEVEL_1_STATE_IS_USED_THROUGH_ITS_ENTRY_POINTS =
       ArchRuleDefinition.noClasses()
           .that()
-          .resideOutsideOfPackage("dev.ashlar.master.state.level1")
+          .resideOutsideOfPackage("dev.ashlar.master.state.migration")
           .should()
           .dependOnClassesThat()
-          .haveNameMatching("dev\\.ashlar\\.master\\.state\\.level1\\.(?!(Level1|OldCommits)$).*");
+          .haveNameMatching(
+              "dev\\.ashlar\\.master\\.state\\.migration\\.(?!(Level1|OldCommits)$).*");
 
   @ArchTest
   static final ArchRule LEADER_PACKAGES_HAVE_NO_CYCLES = acyclic("dev.ashlar.master.leader.(*)..");

@@ -30,7 +30,7 @@ class OldLevelsTest {
       state.content: BlockCommands Cloning Commits ContentChanges ExtentCommands ExtentEdits
       state.content: FileContents FileNamer Holds PackSteps Parts
       state.extent: ExtentView Reclamation
-      state.level1: ChunkExtension FixedChunkStaging Level1 OldCommits
+      state.migration: ChunkExtension FixedChunkStaging Level1 OldCommits
       state.namespace: Acls Attributes DirectoryEntries Namespace
       state.object: ArchiveGuard BucketTable KeyPath ObjectCommands ObjectLocks ObjectWrite
       state.object: Supersession VersionChain

@@ -1,4 +1,4 @@
-package dev.ashlar.master.state.level1;
+package dev.ashlar.master.state.migration;
 
 import dev.ashlar.master.state.extent.ExtentTable;
 import dev.ashlar.master.state.extent.ExtentView;
@@ -19,7 +19,7 @@ import java.util.Objects;
  * Converts rows of level 1 to extents without moving a block. It keeps no cursor: the rows that are
  * left are the remaining work, so it resumes after any crash.
  */
-record Migration(Changes c) {
+record ExtentConversion(Changes c) {
   /** Migrates about {@code rows} chunks and slices. A pack is always migrated whole. */
   void step(int rows) {
     for (int done = 0; done < rows; ) {

@@ -1,4 +1,4 @@
-package dev.ashlar.master.state.level1;
+package dev.ashlar.master.state.migration;
 
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
@@ -29,24 +29,24 @@ public record Level1(Changes c) implements OldRows {
 
   /** Migrates about {@code rows} chunks and slices of any files. */
   public void migrateStep(int rows) {
-    new Migration(c).step(rows);
+    new ExtentConversion(c).step(rows);
   }
 
   // Operations on level-1 rows that current commands need.
 
   @Override
   public int migrateRange(long inode, long from, long to, int limit) {
-    return new Migration(c).range(inode, from, to, limit);
+    return new ExtentConversion(c).range(inode, from, to, limit);
   }
 
   @Override
   public void migrateChunk(long group, long chunk) {
-    new Migration(c).chunk(group, chunk);
+    new ExtentConversion(c).chunk(group, chunk);
   }
 
   @Override
   public void migrateSlice(long inode) {
-    new Migration(c).slice(inode);
+    new ExtentConversion(c).slice(inode);
   }
 
   @Override

@@ -1,4 +1,4 @@
-package dev.ashlar.master.state.level1;
+package dev.ashlar.master.state.migration;
 
 import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.table.Changes;
