@@ -13,7 +13,7 @@ import java.util.stream.IntStream;
  *
  * <p>Names and link targets are byte strings, written as text. A byte that is not part of valid
  * UTF-8 becomes NUL followed by the character with its value. No name contains NUL otherwise, so
- * the mapping is exact. Such bytes need feature level 4.
+ * the mapping is exact.
  */
 public final class FileNames {
   private static final int MAX_BYTES = 255;

@@ -29,7 +29,7 @@ public final class NarrowPolicy {
 
   /**
    * The leader's answer to an allocation that would succeed under {@code narrow}. It keeps the code
-   * of the failure, so that older clients behave as before.
+   * of the failure.
    */
   public static AshlarException offer(Policy narrow, AshlarException failure) {
     return new AshlarException(

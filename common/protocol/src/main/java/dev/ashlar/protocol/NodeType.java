@@ -4,9 +4,8 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 
 /**
- * The POSIX type of an inode. Level-1 clients cannot decode further {@link FileType}s, so a special
- * file travels as an empty {@link FileType#FILE} whose mode includes the S_IFMT bits and whose
- * version is its device number.
+ * The POSIX type of an inode. A special file travels as an empty {@link FileType#FILE} whose mode
+ * includes the S_IFMT bits and whose version is its device number.
  */
 public enum NodeType {
   /** A regular file. */

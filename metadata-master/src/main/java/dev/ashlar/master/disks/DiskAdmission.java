@@ -61,7 +61,7 @@ public final class DiskAdmission {
   private final SiteStore store;
   private final ClusterView view;
 
-  /** Newer than the store, and the only copy below feature level 2. */
+  /** Newer than the store. */
   private final Map<Location, DiskSite> sites = new HashMap<>();
 
   /** By server, from its last heartbeat, with the answer given. */

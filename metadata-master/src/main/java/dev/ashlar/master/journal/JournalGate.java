@@ -35,8 +35,8 @@ import java.util.stream.Stream;
 
 /**
  * Makes journaled fsyncs visible: a request that would show a file waits until the file's journal
- * has been folded. This needs nothing from the caller, so it also serves read-only and older
- * clients. Thread-safe; never blocks its caller.
+ * has been folded. This needs nothing from the caller, so it also serves read-only clients.
+ * Thread-safe; never blocks its caller.
  */
 public final class JournalGate {
   private static final int MAX_WAITING = 4_096;

@@ -108,7 +108,7 @@ record JournalPlacement(
     return Arrays.stream(disks).mapToObj(unit).distinct().count();
   }
 
-  /** Prefers a narrow group. These exist only after a client newer than 0.3.0 has used them. */
+  /** Prefers a narrow group. These exist only after a client has used them. */
   private long groupFor(Policy policy) throws AshlarException {
     try {
       return choose(narrower.apply(policy).orElse(policy), false);

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Writes the history of events during one leader's term: changes of health, changes of the
- * hardware, and the actions of users. Below feature level 6 there is no history. Thread-safe.
+ * hardware, and the actions of users. Thread-safe.
  */
 public final class EventService {
   private static final int MAX_QUEUED = 1_000;

@@ -7,7 +7,7 @@ import dev.ashlar.master.state.table.DiskSite;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Stores the disk last seen at each server path in the replicated state, from feature level 2. */
+/** Stores the disk last seen at each server path in the replicated state. */
 record ReplicatedSites(Metadata metadata, Consumer<LogCommand> proposer)
     implements DiskAdmission.SiteStore {
   @Override

@@ -138,7 +138,7 @@ final class PeerDiscovery {
     return answered;
   }
 
-  /** Returns null unless a master of this group answers. One before 0.6.0 gives no addresses. */
+  /** Returns null unless a master of this group answers. */
   private @Nullable PeerAddresses ask(String address) {
     try {
       Introduced other = client.introduce(address, incarnation);

@@ -42,7 +42,7 @@ public record DiskCondition(
 
   public static final long FAST_FLOOR_MICROS = 10_000;
 
-  /** For a disk that is not open, or whose server is older than 0.6.0. */
+  /** For a disk that is not open. */
   public static final DiskCondition UNKNOWN =
       new DiskCondition(0, false, false, 0, 0, 0, 0, Medium.UNKNOWN, 0);
 
@@ -54,7 +54,7 @@ public record DiskCondition(
     FAST
   }
 
-  /** Without the kinds of errors, as from a server of 0.6.0. */
+  /** Without the kinds of errors. */
   public DiskCondition(
       long stalledMs,
       boolean overdue,

@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.Locale;
 
 /**
- * The settings of a {@link NotifyTarget} besides its address. They need feature level 7.
+ * The settings of a {@link NotifyTarget} besides its address.
  *
  * @param format the body that a webhook gets
  * @param token a secret that a webhook or a ping sends in a header; empty for none

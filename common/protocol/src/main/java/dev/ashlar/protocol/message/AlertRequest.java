@@ -7,8 +7,8 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Requests about events, notifications and acknowledgements. They need feature level 6, and serve
- * Ashlar's own commands and servers.
+ * Requests about events, notifications and acknowledgements. They serve Ashlar's own commands and
+ * servers.
  */
 public sealed interface AlertRequest extends MonitorRequest.Alert {
   /** The newest events with an id below {@code before}. Answered by {@link AlertReply.Events}. */
@@ -22,8 +22,8 @@ public sealed interface AlertRequest extends MonitorRequest.Alert {
   record FindEvents(EventFilter filter, long before, int limit) implements AlertRequest {}
 
   /**
-   * Adds a target with options, or replaces the options of the target with the same address. Needs
-   * feature level 7. Answered by {@link AlertReply.Targets} with this target.
+   * Adds a target with options, or replaces the options of the target with the same address.
+   * Answered by {@link AlertReply.Targets} with this target.
    */
   @Tag(7402)
   record ConfigureTarget(NotifyTarget target) implements AlertRequest {}
@@ -56,7 +56,7 @@ public sealed interface AlertRequest extends MonitorRequest.Alert {
   @Tag(5116)
   record ListAcknowledgements() implements AlertRequest {}
 
-  /** Needs feature level 7. Answered by {@link MasterReply.Done}. */
+  /** Answered by {@link MasterReply.Done}. */
   @Tag(7302)
   record NameCluster(String name) implements AlertRequest {}
 

@@ -70,15 +70,14 @@ public sealed interface ChunkReply extends Message {
    *
    * @param lastRecord 0 if it has none
    * @param intact whether it is certain that the replica never had a later record. That is so only
-   *     if the disk has stayed open since it stored the last one. Before 0.6.0, it meant that the
-   *     log was not damaged
+   *     if the disk has stayed open since it stored the last one.
    * @param log how far a replica that is not intact can be trusted
    */
   @Tag(2160)
   record JournalEnd(int lastRecord, boolean intact, LogCondition log) implements ChunkReply {
     /** The findings of the disk's recoveries that may concern the replica. Append only. */
     public enum LogCondition {
-      /** Synced records were lost. Servers before 0.6.0 send no value, which reads as this one. */
+      /** Synced records were lost. */
       DAMAGED,
       /** Invalid records were dropped from the end: a torn write, or damage to the last one. */
       TAIL_DROPPED,

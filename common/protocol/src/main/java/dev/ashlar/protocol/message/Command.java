@@ -84,8 +84,8 @@ public sealed interface Command {
       implements Command {}
 
   /**
-   * The commit of feature level 1; later levels have {@link CommitFiles}. Moves the file and all
-   * these chunks to their next version at once; refused entirely if the writer's lease, epoch,
+   * The forerunner of {@link CommitFiles}, which only old log entries contain. Moves the file and
+   * all these chunks to their next version at once; refused entirely if the writer's lease, epoch,
    * versions or groups are out of date. Answered by AttrReply.
    *
    * @param size new size of the file

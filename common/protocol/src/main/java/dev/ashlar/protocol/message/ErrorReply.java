@@ -11,9 +11,7 @@ public record ErrorReply(ErrorCode code, String detail) implements Failure {
   /** Starts the detail of a RETRY while the masters work through a large command in steps. */
   public static final String IN_PROGRESS = "A large change is being applied";
 
-  /**
-   * Starts the detail of the NO_SPACE that a quota causes. Old clients could not decode a new code.
-   */
+  /** Starts the detail of the NO_SPACE that a quota causes. */
   public static final String QUOTA_EXCEEDED = "Disk quota exceeded";
 
   /** Starts the detail of the PERMISSION that answers a change inside a snapshot. */

@@ -117,9 +117,9 @@ public sealed interface ExtentCommand extends Command.Extension {
       implements ExtentCommand {}
 
   /**
-   * The form of {@link CommitFiles} for one file at feature levels 2 and 3. Publishes its next
-   * version, or changes nothing. Edits apply in order, so later ones win; then the file is cut or
-   * extended to {@code size}. A listed chunk that no extent refers to is deleted. Answered by
+   * The form of {@link CommitFiles} for one file that only old log entries contain. Publishes its
+   * next version, or changes nothing. Edits apply in order, so later ones win; then the file is cut
+   * or extended to {@code size}. A listed chunk that no extent refers to is deleted. Answered by
    * {@link ExtentReply.Committed}.
    *
    * @param baseVersion CONFLICT if the content changed after this version; {@link #LATEST} for any
@@ -178,8 +178,8 @@ public sealed interface ExtentCommand extends Command.Extension {
   /**
    * Points every extent that still refers to the copied bytes at the copy: in all files and all
    * pinned versions. Versions and times do not change. A move to another policy applies only to
-   * files that have that policy, or from level 4 on to all if it is a narrow code with as much
-   * parity. Answered by {@link ExtentReply.Relocated}.
+   * files that have that policy, or to all if it is a narrow code with as much parity. Answered by
+   * {@link ExtentReply.Relocated}.
    *
    * @param inode any file leased by the caller, usually unnamed, under which the chunks are staged
    */
@@ -202,10 +202,7 @@ public sealed interface ExtentCommand extends Command.Extension {
     }
   }
 
-  /**
-   * Like {@link SetFilePolicy}, also for a locked object, which cannot get less parity. It needs
-   * feature level 5.
-   */
+  /** Like {@link SetFilePolicy}, also for a locked object, which cannot get less parity. */
   @Tag(4507)
   record Transition(SetFilePolicy change) implements ExtentCommand {}
 
@@ -233,8 +230,8 @@ public sealed interface ExtentCommand extends Command.Extension {
   /**
    * Creates frozen files in the directory of the volumes, all or none. Each shows the latest
    * version of its source without a copy of the extents, and cannot be written. The command waits
-   * until no source has a journal. It needs feature level 7, and is answered by {@link
-   * MasterReply.Entries} in the order of {@code files}.
+   * until no source has a journal. It is answered by {@link MasterReply.Entries} in the order of
+   * {@code files}.
    */
   @Tag(6500)
   record Freeze(long directory, int uid, int gid, List<File> files) implements ExtentCommand {
@@ -254,17 +251,17 @@ public sealed interface ExtentCommand extends Command.Extension {
   /**
    * Gives the snapshot of a volume, even a locked one, the content of {@code source} as its next
    * version, and sets a volume attribute in the same step. It keeps its mtime. Fails with CONFLICT
-   * if it has another version, a writer or a second name. It needs feature level 7 and the master
-   * role, and is answered by {@link MasterReply.AttrReply}.
+   * if it has another version, a writer or a second name. It needs the master role, and is answered
+   * by {@link MasterReply.AttrReply}.
    */
   @Tag(6501)
   record ReplaceSnapshot(long inode, long expectedVersion, long source, CommitFiles.Xattr xattr)
       implements ExtentCommand {}
 
   /**
-   * Removes reserved names, all or none, each under the rules of {@link Command.Unlink}. It needs
-   * feature level 7, and is answered by the directory's {@link MasterReply.AttrReply}, whose
-   * version lets the sender go on with further names.
+   * Removes reserved names, all or none, each under the rules of {@link Command.Unlink}. It is
+   * answered by the directory's {@link MasterReply.AttrReply}, whose version lets the sender go on
+   * with further names.
    *
    * @param expectedVersion CONFLICT if an entry was added, removed or renamed after this version of
    *     the directory

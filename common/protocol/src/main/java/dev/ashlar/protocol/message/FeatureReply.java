@@ -8,7 +8,7 @@ public sealed interface FeatureReply extends MasterReply.Content {
   /**
    * @param level the cluster's level; all its features work even while {@code migrating}
    * @param supported the highest level that the leading master supports
-   * @param unmigratedChunks chunks whose metadata still has the format of level 1
+   * @param unmigratedChunks always 0, because masters migrate before they serve
    */
   @Tag(1080)
   record Features(int level, int supported, boolean migrating, long unmigratedChunks)

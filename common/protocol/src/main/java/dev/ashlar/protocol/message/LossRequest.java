@@ -3,7 +3,7 @@ package dev.ashlar.protocol.message;
 import dev.ashlar.protocol.BlockKey;
 import java.util.List;
 
-/** Requests to the leader about chunks that have lost bytes. They need feature level 7. */
+/** Requests to the leader about chunks that have lost bytes. */
 public sealed interface LossRequest extends MasterRequest.Loss {
   /** From the server that is to salvage a block. Answered by {@link LossReply.SalvagePlan}. */
   @Tag(7000)

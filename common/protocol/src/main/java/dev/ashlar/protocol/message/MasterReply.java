@@ -115,12 +115,11 @@ public sealed interface MasterReply extends Message {
    * @param callerKnownAs incarnation under which the caller's name is or was a member of that
    *     cluster, 0 if it never was
    * @param founders the first masters, as far as the answering one knows them
-   * @param featureLevel the highest level that the master supports; 0 stands for level 1
+   * @param featureLevel the highest level that the master supports
    * @param restoredFrom identifies the backup that a new directory holds; empty if it holds none
    * @param encrypted whether it refuses a directory that is not encrypted
    * @param diskFull whether its file system is nearly full
    * @param slowDisk null unless the disk of its log is slow
-   * @param release empty before 0.6.0
    * @param storeFull why its metadata store must not grow; empty if it may
    */
   @Tag(315)
@@ -256,7 +255,7 @@ public sealed interface MasterReply extends Message {
    * @param held blank paths of the heartbeat that must not be formatted
    * @param scrubRequest grows each time an operator starts a scrub
    * @param probes other chunk servers whose advertised address is to be tested
-   * @param featureLevel that of the cluster; 0 from masters before release 0.5.0
+   * @param featureLevel that of the cluster
    * @param hung the server's disks that hang, whose writers are to be sent elsewhere
    * @param rebuilding whether blocks are being rebuilt or moved on any server, so that scrubs yield
    */
@@ -276,7 +275,6 @@ public sealed interface MasterReply extends Message {
       long[] hung,
       boolean rebuilding)
       implements MasterReply {
-    /** The form that a master of feature level 6 sends. */
     public Orders(
         long cluster,
         List<TokenKey> keys,
@@ -306,7 +304,6 @@ public sealed interface MasterReply extends Message {
           false);
     }
 
-    /** The form that a master of feature level 5 sends. */
     public Orders(
         long cluster,
         List<TokenKey> keys,
@@ -335,7 +332,6 @@ public sealed interface MasterReply extends Message {
           false);
     }
 
-    /** The form that a master of feature level 4 sends. */
     public Orders(
         long cluster,
         List<TokenKey> keys,
@@ -350,7 +346,6 @@ public sealed interface MasterReply extends Message {
       this(cluster, keys, tasks, wanted, masters, clockMs, stamp, held, scrubRequest, probes, 0);
     }
 
-    /** The form that a master of feature level 1 sends. */
     public Orders(
         long cluster,
         List<TokenKey> keys,

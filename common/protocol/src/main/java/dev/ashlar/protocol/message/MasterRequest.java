@@ -20,7 +20,7 @@ public sealed interface MasterRequest extends Message {
    * @param seq counts from 1; {@link Command.OpenSession} comes first and alone
    * @param ackedBelow the client has received the replies to all lower numbers, so their results
    *     can be discarded
-   * @param acceptsNarrow whether the client can follow an offer of a narrower code; 0.3.0 cannot
+   * @param acceptsNarrow whether the client can follow an offer of a narrower code
    */
   @Tag(100)
   record Submit(long client, long seq, long ackedBelow, Command command, boolean acceptsNarrow)
@@ -32,7 +32,7 @@ public sealed interface MasterRequest extends Message {
 
   /**
    * A command that a gateway sends for an S3 request. The leader only records the names, in the
-   * audit log and the history. It needs feature level 6.
+   * audit log and the history.
    *
    * @param key the name of the access key
    */
@@ -41,7 +41,7 @@ public sealed interface MasterRequest extends Message {
 
   /**
    * A command of a snapshot schedule or a replication round. If it only concerns snapshots, the
-   * history records it as routine. It needs feature level 7.
+   * history records it as routine.
    */
   @Tag(7400)
   record SubmitRoutine(Submit submit) implements MasterRequest {}
@@ -202,13 +202,12 @@ public sealed interface MasterRequest extends Message {
    *     the reply to the previous one was handled or abandoned. 0 from servers that do not count
    * @param tasks the tasks that are queued, running, or finished but unacknowledged
    * @param startedMs when this process started by its wall clock, ms since 1970; 0 if not reported
-   * @param featureLevel the highest feature level that the server supports; 0 means 1
+   * @param featureLevel the highest feature level that the server supports
    * @param host the machine that it runs on, empty if not reported
    * @param blank paths that it will format unless the reply holds them back
    * @param probed results of earlier {@link MasterReply.Orders#probes}
    * @param clockMs the server's wall clock, in ms since 1970; 0 if not reported
    * @param encrypted whether it refuses disks that are not encrypted
-   * @param release empty before 0.6.0
    */
   @Tag(150)
   record Heartbeat(
@@ -306,7 +305,6 @@ public sealed interface MasterRequest extends Message {
           false);
     }
 
-    /** The form that a server of feature level 1 sends. */
     public Heartbeat(
         String server,
         String address,
@@ -392,11 +390,11 @@ public sealed interface MasterRequest extends Message {
    * @param disk id kept in the disk's own directory
    * @param path its directory on the server, for display
    * @param usedBytes Ashlar's own log and index, without other users of the file system
-   * @param history null unless the disk is open, and from servers of feature level 1
+   * @param history null unless the disk is open
    * @param fileSystem null if unknown
    * @param scrub null if unknown
    * @param ssd whether it is labelled as an SSD
-   * @param condition null unless the disk is open, and from servers before 0.6.0
+   * @param condition null unless the disk is open
    * @param drives those below it; empty if unknown
    */
   record DiskReport(
@@ -464,7 +462,6 @@ public sealed interface MasterRequest extends Message {
           found);
     }
 
-    /** The form that a server of feature level 5 sends. */
     public DiskReport(
         long disk,
         String path,

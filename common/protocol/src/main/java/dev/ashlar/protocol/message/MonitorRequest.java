@@ -31,11 +31,11 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
     }
   }
 
-  /** Needs feature level 7. Answered by {@link MonitorReply.History}. */
+  /** Answered by {@link MonitorReply.History}. */
   @Tag(6400)
   record GetHistory(HistoryPeriod period) implements MonitorRequest {}
 
-  /** Needs feature level 7. Answered by {@link MonitorReply.Forecasts}. */
+  /** Answered by {@link MonitorReply.Forecasts}. */
   @Tag(6402)
   record GetForecasts() implements MonitorRequest {}
 
@@ -193,13 +193,13 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
       implements MonitorRequest {}
 
   /**
-   * Asks another master to open a new connection to the sender. Needs feature level 7. Any master
-   * answers, with a {@link MasterReply.Text} that says why the connection failed, or is empty.
+   * Asks another master to open a new connection to the sender. Any master answers, with a {@link
+   * MasterReply.Text} that says why the connection failed, or is empty.
    */
   @Tag(6951)
   record CallBack(String master, String address) implements MonitorRequest {}
 
-  /** Needs feature level 7. Any master answers, with {@link MonitorReply.Links}. */
+  /** Any master answers, with {@link MonitorReply.Links}. */
   @Tag(6952)
   record SurveyLinks() implements MonitorRequest {}
 

@@ -3,7 +3,7 @@ package dev.ashlar.protocol.message;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Queries of clients that cache names and attributes. Masters that support level 4 answer them. */
+/** Queries of clients that cache names and attributes. */
 public sealed interface NodeRequest extends MasterRequest.Node {
   /** The most links in one query. */
   int MAX_LINKS = 1_024;

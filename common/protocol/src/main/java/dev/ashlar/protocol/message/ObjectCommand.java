@@ -1,9 +1,9 @@
 package dev.ashlar.protocol.message;
 
 /**
- * Commands for object storage, which need feature level 4. A bucket is a directory. Its objects are
- * the regular files below it, and the directories that have a {@link #DIGEST}. A key is the path
- * from the bucket, and that of a directory ends with a slash. No symbolic link is followed.
+ * Commands for object storage. A bucket is a directory. Its objects are the regular files below it,
+ * and the directories that have a {@link #DIGEST}. A key is the path from the bucket, and that of a
+ * directory ends with a slash. No symbolic link is followed.
  */
 public sealed interface ObjectCommand extends Command.Extension {
   /** The start of the names of the extended attributes that belong to an object. */
@@ -73,10 +73,7 @@ public sealed interface ObjectCommand extends Command.Extension {
   @Tag(3203)
   record RemoveAccessKey(String id) implements ObjectCommand {}
 
-  /**
-   * Enables or suspends versioning. CONFLICT if the bucket has object lock. This and the following
-   * commands need feature level 5. Answered by Done.
-   */
+  /** Enables or suspends versioning. CONFLICT if the bucket has object lock. Answered by Done. */
   @Tag(4500)
   record SetVersioning(long bucket, boolean enabled) implements ObjectCommand {}
 
@@ -135,8 +132,8 @@ public sealed interface ObjectCommand extends Command.Extension {
 
   /**
    * Turns the current version of a key into an old one, or the reverse, even if it is locked. A
-   * file that is old already stays so. INVALID if the file is no version, or has a hard link. It
-   * needs feature level 6. Answered by {@link ObjectReply.Placed}.
+   * file that is old already stays so. INVALID if the file is no version, or has a hard link.
+   * Answered by {@link ObjectReply.Placed}.
    *
    * @param directory the directory of its key, to make it current; or else 0
    */

@@ -2,7 +2,7 @@ package dev.ashlar.protocol.message;
 
 import java.util.List;
 
-/** Queries about the buckets and objects of {@link ObjectCommand}. They need feature level 4. */
+/** Queries about the buckets and objects of {@link ObjectCommand}. */
 public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
   /** The longest key, in bytes of UTF-8. */
   int MAX_KEY_BYTES = 1_024;
@@ -53,7 +53,7 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
 
   /**
    * Like {@link Find}, for any version. In a versioned bucket the object has its {@link
-   * ObjectVersion#XATTR}, and may be a delete marker. It needs feature level 5. Answered by {@link
+   * ObjectVersion#XATTR}, and may be a delete marker. Answered by {@link
    * ObjectReply.ResolvedObject}.
    *
    * @param version empty for the latest
@@ -64,46 +64,45 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
   /**
    * Lists all versions and delete markers, each with its {@link ObjectVersion#XATTR}. A version
    * sorts as its key, a NUL and its formatted id. A common prefix may be repeated on the next page.
-   * It needs feature level 5. Answered by {@link ObjectReply.Page}.
+   * Answered by {@link ObjectReply.Page}.
    */
   @Tag(4511)
   record ListVersions(ListObjects range) implements ObjectRequest {}
 
   /**
-   * Like {@link Verify}, also for a key with limits. It needs feature level 5. Answered by {@link
-   * ObjectReply.Authenticated}.
+   * Like {@link Verify}, also for a key with limits. Answered by {@link ObjectReply.Authenticated}.
    *
    * @param signature with an empty scope for Signature Version 2, which gives no signing key
    */
   @Tag(4512)
   record Authenticate(Verify signature) implements ObjectRequest {}
 
-  /** Needs feature level 5. Answered by {@link ObjectReply.LimitedKeys}. */
+  /** Answered by {@link ObjectReply.LimitedKeys}. */
   @Tag(4513)
   record ListKeyLimits() implements ObjectRequest {}
 
-  /** Needs feature level 7. Answered by {@link ObjectReply.ExportedKeys}. */
+  /** Answered by {@link ObjectReply.ExportedKeys}. */
   @Tag(7102)
   record ExportAccessKeys() implements ObjectRequest {}
 
-  /** Needs feature level 5. Answered by {@link ObjectReply.Lifecycle}. */
+  /** Answered by {@link ObjectReply.Lifecycle}. */
   @Tag(4514)
   record GetLifecycle(long bucket) implements ObjectRequest {}
 
   /**
-   * Lists the next buckets with lifecycle rules, by their inodes. It needs feature level 5.
-   * Answered by {@link ObjectReply.Lifecycles}, which is empty at the end.
+   * Lists the next buckets with lifecycle rules, by their inodes. Answered by {@link
+   * ObjectReply.Lifecycles}, which is empty at the end.
    */
   @Tag(4515)
   record ListLifecycles(long after) implements ObjectRequest {}
 
-  /** Answered by {@link ObjectReply.Encryption}. It needs feature level 5. */
+  /** Answered by {@link ObjectReply.Encryption}. */
   @Tag(4516)
   record GetEncryption() implements ObjectRequest {}
 
   /**
-   * Lists the next buckets with object lock at or below a directory, by their inodes. It needs
-   * feature level 6. Answered by {@link ObjectReply.LockBuckets}, which is empty at the end.
+   * Lists the next buckets with object lock at or below a directory, by their inodes. Answered by
+   * {@link ObjectReply.LockBuckets}, which is empty at the end.
    */
   @Tag(5210)
   record ListLockBuckets(long directory, long after) implements ObjectRequest {}

@@ -3,8 +3,7 @@ package dev.ashlar.protocol.message;
 import java.util.List;
 
 /**
- * Commands for clients that share files with POSIX semantics. They need feature level 2, and those
- * with a tag of 3000 or more need level 4.
+ * Commands for clients that share files with POSIX semantics.
  *
  * <p>Holds and locks belong to a <em>client lease</em>, which is renewed and expires like the lease
  * on a file. A command that names an ended client lease fails with LEASE_LOST.
@@ -85,9 +84,9 @@ public sealed interface PosixCommand extends Command.Extension {
       implements PosixCommand {}
 
   /**
-   * The form of {@link CommitFiles} for a pack at feature levels 2 and 3. Publishes small files
-   * that share a chunk, which is staged under the lease on {@code inode}. Each file succeeds or
-   * fails by itself. Answered by {@link PosixReply.SmallFilesCommitted}.
+   * The form of {@link CommitFiles} for a pack that only old log entries contain. Publishes small
+   * files that share a chunk, which is staged under the lease on {@code inode}. Each file succeeds
+   * or fails by itself. Answered by {@link PosixReply.SmallFilesCommitted}.
    */
   @Tag(1607)
   record CommitSmallFiles(

@@ -32,10 +32,8 @@ public sealed interface PosixRequest extends MasterRequest.Posix {
    * Waits for changes of an inode and its entries. Answered by {@link PosixReply.ChangePage}.
    *
    * @param exceptClient a session whose changes are left out, or 0
-   * @param files if not null, only changes of these inodes, which are sorted. Masters of 0.3.0
-   *     ignore this
-   * @param directoryMoves whether to add the moves of all directories to those. Masters before
-   *     0.6.0 ignore this
+   * @param files if not null, only changes of these inodes, which are sorted
+   * @param directoryMoves whether to add the moves of all directories to those
    * @param metadataOnly whether to leave out changes of content. Masters before 0.7.0 ignore this
    */
   @Tag(1613)

@@ -16,8 +16,7 @@ public sealed interface ScrubRequest extends MasterRequest.Scrub {
 
   /**
    * From a chunk server that found parity which does not follow from the data. The masters record
-   * the right checksum roots and have those blocks rebuilt. Answered by Done; needs feature level
-   * 4.
+   * the right checksum roots and have those blocks rebuilt. Answered by Done.
    *
    * @param parityRoots of the m parity blocks, as computed from the data blocks
    */

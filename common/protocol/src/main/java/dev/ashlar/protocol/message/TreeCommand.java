@@ -30,8 +30,7 @@ public sealed interface TreeCommand extends Command.Extension {
 
   /**
    * Creates a snapshot that expires by itself, gives way when space is short, and goes with its
-   * directory. Needs feature level 7. Answered like {@link CreateSnapshot}. The fields after the
-   * guid count from level 8.
+   * directory. Answered like {@link CreateSnapshot}. The fields after the guid count from level 8.
    *
    * @param uid its owner, who alone can read it, apart from the superuser
    * @param deletedEntries the number of entries that the sender is about to delete
@@ -67,7 +66,7 @@ public sealed interface TreeCommand extends Command.Extension {
   }
 
   /**
-   * Replaces all settings of a snapshot schedule; see {@link SetSchedule}. Needs feature level 5.
+   * Replaces all settings of a snapshot schedule; see {@link SetSchedule}.
    *
    * @param retain the periods to keep beside the newest {@code keep}, such as {@code 24h,30d,12m},
    *     or {@code none}
@@ -94,7 +93,7 @@ public sealed interface TreeCommand extends Command.Extension {
   @Tag(5305)
   record LiftReplicatedQuota(long directory) implements TreeCommand {}
 
-  /** Creates and locks a snapshot in one step. Needs level 5, as do the following commands. */
+  /** Creates and locks a snapshot in one step. */
   @Tag(4100)
   record CreateLockedSnapshot(CreateSnapshot snapshot, long termMs, ClockReading now)
       implements TreeCommand {
@@ -147,7 +146,7 @@ public sealed interface TreeCommand extends Command.Extension {
   record RestoreSchedule(long directory, long frozen) implements TreeCommand {}
 
   /**
-   * Makes a source read-only, because its copy has taken over or is about to. Needs level 7.
+   * Makes a source read-only, because its copy has taken over or is about to.
    *
    * @param round the snapshot that the job holds, named as in {@link LockSnapshot}
    */

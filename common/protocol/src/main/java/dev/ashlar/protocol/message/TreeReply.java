@@ -38,7 +38,7 @@ public sealed interface TreeReply extends MasterReply.Tree {
   record ScheduleDetails(String path, TreeCommand.ConfigureSchedule settings) {}
 
   /**
-   * @param settings one for each schedule; empty from an older master
+   * @param settings one for each schedule
    */
   @Tag(3151)
   record Schedules(List<Schedule> schedules, List<TreeCommand.ConfigureSchedule> settings)

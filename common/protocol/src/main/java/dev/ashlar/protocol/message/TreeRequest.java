@@ -92,26 +92,26 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
   @Tag(4161)
   record ListFrozenSettings(long directory, long after) implements TreeRequest {}
 
-  /** Needs feature level 6. Answered by {@link TreeReply.Copies}. */
+  /** Answered by {@link TreeReply.Copies}. */
   @Tag(5230)
   record ListCopies() implements TreeRequest {}
 
   /**
    * The replicated directories and volumes that are or contain one, or all of them for directory 0.
-   * Needs feature level 7. Answered by {@link TreeReply.Replicas}.
+   * Answered by {@link TreeReply.Replicas}.
    *
    * @param volume empty for the directory itself
    */
   @Tag(7100)
   record ListReplicas(long directory, String volume) implements TreeRequest {}
 
-  /** Needs feature level 7. Answered by {@link TreeReply.SiteJobs}. */
+  /** Answered by {@link TreeReply.SiteJobs}. */
   @Tag(7101)
   record ListSiteJobs() implements TreeRequest {}
 
   /**
    * The safety snapshots of a directory, or all for 0, which {@link ListSnapshots} leaves out.
-   * Needs feature level 7. Answered by {@link TreeReply.SafetySnapshots}.
+   * Answered by {@link TreeReply.SafetySnapshots}.
    *
    * @param after 0, or the {@code next} of the previous page
    */

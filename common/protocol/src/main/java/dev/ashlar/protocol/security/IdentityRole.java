@@ -9,10 +9,7 @@ public enum IdentityRole {
   ADMIN,
   CLIENT,
 
-  /**
-   * A client without limits that can also copy S3 keys and quotas between sites. Needs feature
-   * level 7.
-   */
+  /** A client without limits that can also copy S3 keys and quotas between sites. */
   REPLICATION;
 
   /** The spelling in certificates and on the command line, such as {@code chunk-server}. */

@@ -13,10 +13,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Recomputes each placement group's digests (checksums of its block lists) from its chunk rows:
- * after the upgrade to level 3, then weekly, so that an error does not persist. The disks list a
- * group after its audit, so all groups are due at the same time, and wake a disk only once.
- * Progress and age are replicated, so a failover neither repeats nor postpones the work. Runs on
- * the duty thread.
+ * once if they are missing, then weekly, so that an error does not persist. The disks list a group
+ * after its audit, so all groups are due at the same time, and wake a disk only once. Progress and
+ * age are replicated, so a failover neither repeats nor postpones the work. Runs on the duty
+ * thread.
  */
 public final class DigestAudit {
   static final long PERIOD_NS = TimeUnit.DAYS.toNanos(7);

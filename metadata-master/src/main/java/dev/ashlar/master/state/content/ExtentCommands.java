@@ -107,7 +107,10 @@ public final class ExtentCommands {
     return new Relocated(Relocation.apply(c, chunks, m.moves()));
   }
 
-  /** The version rises because level-1 readers decode a whole version with a single policy. */
+  /**
+   * The version rises because the readers of release 0.1.0 decoded a whole version with a single
+   * policy.
+   */
   private MasterReply setPolicy(SetFilePolicy m, long nowNs) {
     InodeRow file = Inodes.file(c, m.inode());
     Attr old = file.attr();

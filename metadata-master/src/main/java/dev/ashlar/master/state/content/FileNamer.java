@@ -26,6 +26,7 @@ import dev.ashlar.master.state.tree.ReplicaGuard;
 import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;

@@ -242,7 +242,7 @@ public final class StepwiseEdit {
     }
   }
 
-  /** Runs an edit, preserving the packed flag by which level-1 readers see the old version. */
+  /** Runs an edit, preserving the packed flag. */
   private boolean edit(Attr file, Predicate<ExtentEditor> action) {
     ExtentEditor editor = ExtentEditor.next(c, file);
     boolean packed = map().packed();

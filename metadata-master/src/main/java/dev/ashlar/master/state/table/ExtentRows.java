@@ -25,7 +25,7 @@ public final class ExtentRows {
    * key, so one lookup finds a chunk before, during and after migration.
    *
    * @param row null until migrated: the row is then in CHUNKS at (inode, index)
-   * @param inode once migrated, the file whose level-1 readers may delay the chunk's deletion
+   * @param inode once migrated, the file that its deletion is recorded for
    * @param references current and retired extents; at 0 the chunk is deleted, unless {@link
    *     BackupPins} keep it
    * @param referencedBytes their total length, which counts shared bytes repeatedly
@@ -218,8 +218,7 @@ public final class ExtentRows {
    * The header of a file's extent map. It outlives the inode until the extents are purged.
    *
    * @param version the last version that changed the content; of a deleted file, its last version
-   * @param packed whether level-1 clients see the first extent as a slice of a pack. Relocation
-   *     must not change this: such a reader would take its vanished chunk 0 for a hole
+   * @param packed whether the first extent is a slice of a pack
    */
   public record FileMap(
       long version, ReadableVersions readable, MapTotals totals, boolean packed, boolean deleted) {

@@ -115,7 +115,7 @@ public final class Keys {
     FILE_CANDIDATES(46),
     /** (chunk, group) of chunks that compaction should look at. */
     CHUNK_CANDIDATES(47),
-    /** (pack number, group, chunk): level-1 clients address a pack as if it were an inode. */
+    /** (pack number, group, chunk): the packs of level 1. Nothing reads it. */
     PACK_NUMBERS(48),
     /** (inode) of files whose policy changed under a lease, to the policy the writer knows. */
     WRITER_POLICIES(49),

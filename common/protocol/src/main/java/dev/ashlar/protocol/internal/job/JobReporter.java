@@ -13,7 +13,7 @@ public final class JobReporter implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(JobReporter.class);
   private static final Duration PERIOD = Duration.ofSeconds(2);
 
-  /** The interval after a refusal. Read-only credentials and older masters cannot use reports. */
+  /** The interval after a refusal. Read-only credentials cannot use reports. */
   private static final Duration REFUSED_PERIOD = Duration.ofMinutes(10);
 
   private final WorkerThread worker;
