@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.CommitOptions;
+import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
@@ -32,13 +33,18 @@ import dev.ashlar.replication.internal.TreeLock;
 import dev.ashlar.s3.S3Gateway;
 import java.io.IOException;
 import java.net.URI;
+import java.nio.ByteBuffer;
 import java.nio.file.FileSystem;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -391,7 +397,7 @@ class BucketHistoryTest extends BucketSites {
 
   @Test
   void copiesHaveTheirAttributesBeforeTheDefaultRetentionLocksThem(@TempDir Path local)
-      throws IOException {
+      throws IOException, InterruptedException {
     createWithLock();
     AshlarFileSystem fs = first.site.fs;
     fs.objects("/")
@@ -433,8 +439,15 @@ class BucketHistoryTest extends BucketSites {
     assertEquals(8, fs.resolve(path + "/user/k").attr().gid());
 
     fs.setattr(own, AttrChange.NONE.gid(9).mode(02700));
-    first.site.run("put " + local.resolve("synced") + " " + path + "/user/k");
-    assertEquals(8, fs.resolve(path + "/user/k").attr().gid());
+    List<Callable<Attr>> writers = new ArrayList<>();
+    for (int i = 0; i < 20; i++) { // a single file gets no pack
+      FileWriter small = fs.stage(own, "small" + i, StageOptions.DEFAULT);
+      var _ = small.write(ByteBuffer.allocate(1));
+      writers.add(() -> small.commit(CommitOptions.DEFAULT.withOwner(new Owner(7, 8))));
+    }
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      threads.invokeAll(writers).forEach(file -> assertEquals(8, file.resultNow().gid()));
+    }
 
     try (FileSystem nio =
         new AshlarFileSystemProvider()
