@@ -134,7 +134,7 @@ final class VersionEditor {
 
   private static ObjectReply.@Nullable Placed unlessNoVersion(
       Calls.Call<ObjectReply.Placed, AshlarException> move) throws AshlarException {
-    return Calls.orNull(move::run, ErrorCode.INVALID, ErrorCode.NOT_FOUND, ErrorCode.IS_DIRECTORY);
+    return Calls.orNull(move, ErrorCode.INVALID, ErrorCode.NOT_FOUND, ErrorCode.IS_DIRECTORY);
   }
 
   /** Gives a waiting file a name. Returns false for any other. */

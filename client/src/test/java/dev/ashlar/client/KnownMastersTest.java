@@ -56,9 +56,9 @@ class KnownMastersTest {
       assertEquals(first, Connection.config(command()).masters(), "that may be another cluster");
       Connection.open(command()).close();
       assertEquals(all, Connection.config(command()).masters());
-      assertEquals(all, KnownMasters.update(first, command().terminal()));
+      assertEquals(all, KnownMasters.withStored(first, command().terminal()));
       List<String> other = List.of("127.0.0.1:1");
-      assertEquals(other, KnownMasters.update(other, command().terminal()));
+      assertEquals(other, KnownMasters.withStored(other, command().terminal()));
 
       cluster.masters.getFirst().close();
       cluster.leader = 2;

@@ -38,38 +38,39 @@ public final class KnownMasters {
   private KnownMasters() {}
 
   /** Stores the masters from now on. Returns false if the command has named its cluster itself. */
-  public static boolean keep(AshlarFileSystem fs, Invocation in) {
+  public static boolean storeWhenLearned(AshlarFileSystem fs, Invocation in) {
     boolean named =
         in.has(Connection.OPTION) || in.terminal().variable(Connection.VARIABLE) != null;
-    List<Path> files = named ? List.of() : files(in.terminal());
+    List<Path> files = named ? List.of() : filesOfClientConf(in.terminal());
     fs.admin().watchMasters(masters -> store(masters, files));
     return !files.isEmpty();
   }
 
   /** The same for a process that was given the addresses by a command, perhaps long ago. */
-  public static void keep(AshlarFileSystem fs, List<String> given, Terminal terminal) {
-    List<Path> files = filesOf(given, terminal);
+  public static void storeWhenLearned(AshlarFileSystem fs, List<String> given, Terminal terminal) {
+    List<Path> files = filesIfConfigured(given, terminal);
     fs.admin().watchMasters(masters -> store(masters, files));
   }
 
   /** Adds the stored addresses to those that a command has passed on. */
-  public static List<String> update(List<String> given, Terminal terminal) {
-    return merge(given, filesOf(given, terminal));
+  public static List<String> withStored(List<String> given, Terminal terminal) {
+    return merge(given, filesIfConfigured(given, terminal));
   }
 
-  private static List<Path> filesOf(List<String> given, Terminal terminal) {
+  /** Empty unless the addresses are those of the cluster in client.conf. */
+  private static List<Path> filesIfConfigured(List<String> given, Terminal terminal) {
     try {
       HostDefaults defaults = HostDefaults.load(terminal);
       return defaults == null || Collections.disjoint(given, defaults.masters())
           ? List.of()
-          : files(terminal);
+          : filesOfClientConf(terminal);
     } catch (UncheckedIOException e) {
       return List.of(); // the process does not depend on client.conf
     }
   }
 
   /** The files for the client.conf that applies, if any. */
-  private static List<Path> files(Terminal terminal) {
+  private static List<Path> filesOfClientConf(Terminal terminal) {
     for (Path directory :
         List.of(HostDefaults.userDirectory(terminal), HostDefaults.SYSTEM_DIRECTORY)) {
       try {

@@ -33,7 +33,7 @@ public final class Connection implements AutoCloseable {
   private Connection(ClientConfig config, Invocation in) throws IOException {
     fs = AshlarFileSystem.connect(config, CredentialsOption.load(in));
     notice = new OutageNotice(fs, config, in.terminal().err());
-    keepsMasters = KnownMasters.keep(fs, in);
+    keepsMasters = KnownMasters.storeWhenLearned(fs, in);
     stopHook = ExitHook.add("close-session", this::stop);
   }
 

@@ -111,7 +111,7 @@ final class CsiCommand extends DescribedCommand {
     Logs.toStandardError();
     try (AshlarFileSystem fs = AshlarFileSystem.connect(config, CredentialsOption.load(in));
         RpcServer server = new RpcServer()) {
-      KnownMasters.keep(fs, in);
+      KnownMasters.storeWhenLearned(fs, in);
       fs.admin().watchMasters(learned::set);
       if (in.has("serve-mounter")) {
         server.add(Rpc.RUN, mounter::run);

@@ -56,7 +56,7 @@ public final class Footprints {
       case ExtentCommand.AllocateChunks m -> NONE.needingSpace(needsSpace(m.allocation()));
 
       // New inodes and names. An unnamed file counts against file quotas only once it is named.
-      case Command.Mkdir m -> newEntry(m.parent()).checking(tree -> tree.mkdir(m));
+      case Command.Mkdir m -> newEntry(m.parent()).checking(tree -> tree.checkMkdir(m));
       case Command.Mknod m -> newFile(m.parent(), m.name());
       case Command.Symlink m -> newFile(m.parent(), m.name());
       case Command.Create m ->
@@ -70,7 +70,7 @@ public final class Footprints {
       case PosixCommand.CreateUnnamed m -> access(m.file().parent()).needingSpace(true);
       case Command.HardLink m ->
           NONE.changing(m.inode(), m.parent())
-              .checking(tree -> tree.link(m))
+              .checking(tree -> tree.checkLink(m))
               .recalling(targets -> targets.directory(m.parent()).inode(m.inode()))
               .awaiting(new JournalWait.File(m.inode()))
               .needingSpace(true);
@@ -78,7 +78,7 @@ public final class Footprints {
       // Removals and renames.
       case Command.Unlink m ->
           NONE.changing(m.parent())
-              .checking(tree -> tree.unlink(m.parent(), m.name()))
+              .checking(tree -> tree.checkUnlink(m.parent(), m.name()))
               .recalling(targets -> targets.directory(m.parent()))
               .awaiting(MAY_DELETE);
       case ExtentCommand.UnlinkStoreFiles
@@ -88,18 +88,20 @@ public final class Footprints {
               .awaiting(MAY_DELETE);
       case Command.Detach m ->
           NONE.changing(m.link().parent(), m.log())
-              .checking(tree -> tree.unlink(m.link().parent(), m.link().name()))
+              .checking(tree -> tree.checkUnlink(m.link().parent(), m.link().name()))
               .recalling(targets -> targets.directory(m.link().parent()).inode(m.log()));
       case Command.Rmdir m ->
           NONE.changing(m.parent()).recalling(targets -> targets.entry(m.parent(), m.name()));
       case Command.Rename m ->
           NONE.changing(m.parent(), m.newParent())
-              .checking(tree -> tree.rename(m))
+              .checking(tree -> tree.checkRename(m))
               .recalling(targets ->
                   targets.movedEntry(m.parent(), m.name()).movedEntry(m.newParent(), m.newName()))
               .awaiting(MAY_DELETE);
       case PosixCommand.RenameWithWhiteout m ->
-          of(m.rename()).checking(tree -> tree.renameWithWhiteout(m.rename())).needingSpace(true);
+          of(m.rename())
+              .checking(tree -> tree.checkRenameWithWhiteout(m.rename()))
+              .needingSpace(true);
 
       // Attributes.
       case ExtentCommand.Transition m -> of(m.change());
@@ -128,7 +130,7 @@ public final class Footprints {
           NONE.recalling(targets -> targets.inode(m.key().inode()))
               .revoking(grace -> grace.revokeFor(m))
               .awaiting(new JournalWait.OtherWriter(m.key().inode()));
-      case JournalCommand.OpenJournal m -> NONE.checking(tree -> tree.openJournal(m.inode()));
+      case JournalCommand.OpenJournal m -> NONE.checking(tree -> tree.checkOpenJournal(m.inode()));
 
       // Content. Commits, clones and objects check snapshots and quotas for each file, where it is
       // applied. A pack logs each of its files itself.
@@ -227,7 +229,7 @@ public final class Footprints {
   }
 
   private static Footprint newFile(long parent, String name) {
-    return newEntry(parent).checking(tree -> tree.create(parent, name));
+    return newEntry(parent).checking(tree -> tree.checkNewEntry(parent, name));
   }
 
   /**

@@ -128,7 +128,7 @@ public final class MountCommand extends DescribedCommand {
         AshlarMount mount =
             AshlarMount.start(
                 fs, remote, target, options, timeout, in.has("writeback"), in.has("cache-names"))) {
-      KnownMasters.keep(fs, in);
+      KnownMasters.storeWhenLearned(fs, in);
       fs.admin().announce("mount", remote + " on " + target.normalize());
       if (monitor != null) {
         mount.observe(monitor.mount(target.normalize().toString()));

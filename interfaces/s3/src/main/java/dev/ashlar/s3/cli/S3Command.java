@@ -147,7 +147,7 @@ public final class S3Command extends CompoundCommand {
                 Connection.config(in).withMemoryBytes(BUFFER_BYTES),
                 CredentialsOption.loadForServing(in));
         GatewayMonitor monitor = http.open(in, fs.credentials(), 1)) {
-      KnownMasters.keep(fs, in);
+      KnownMasters.storeWhenLearned(fs, in);
       fs.admin().announce("s3", settings.root() + " at " + endpoint);
       S3Gateway.requireSupport(fs, settings.root());
       S3Gateway gateway;

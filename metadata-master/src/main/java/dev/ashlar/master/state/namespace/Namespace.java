@@ -148,7 +148,7 @@ public record Namespace(Changes c, DirectoryEntries names) {
           ErrorCode.CONFLICT, Inodes.path(c, m.directory()) + ": has changed since it was listed");
     }
     for (Command.Unlink each : m.unlinks()) {
-      new TreeGuard(c).check(tree -> tree.unlink(each.parent(), each.name()));
+      new TreeGuard(c).check(tree -> tree.checkUnlink(each.parent(), each.name()));
       var _ = unlink(each);
     }
     return attr(m.directory());

@@ -173,6 +173,16 @@ public final class Quotas {
         limit -> added.apply(limit).plus(freed.negated()).plus(amount(kept, 0)));
   }
 
+  /** Checks a new file without content. */
+  void requireEmptyFile(long directory) {
+    requireNewFile(directory, Set.of(), 0, null, null, () -> 0);
+  }
+
+  /** Checks a file without a name, which has these bytes, when it is linked into a directory. */
+  void requireFirstName(long directory, InodeRow file, long bytes) {
+    requireNewFile(directory, Set.of(), 0, null, file, () -> bytes);
+  }
+
   /**
    * Checks a file that gets its first name.
    *

@@ -16,7 +16,6 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.TreeReply.Totals;
-import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -65,22 +64,22 @@ public final class TreeGuard {
     }
   }
 
-  public void mkdir(Command.Mkdir m) {
+  public void checkMkdir(Command.Mkdir m) {
     requireDepth(m.parent(), 1);
-    create(m.parent(), m.name());
+    checkNewEntry(m.parent(), m.name());
   }
 
-  public void renameWithWhiteout(Command.Rename m) {
-    rename(m);
-    quotas.requireNewFile(m.parent(), Set.of(), 0, null, null, () -> 0);
+  public void checkRenameWithWhiteout(Command.Rename m) {
+    checkRename(m);
+    quotas.requireEmptyFile(m.parent()); // the whiteout
   }
 
-  public void create(long parent, String name) {
+  public void checkNewEntry(long parent, String name) {
     new ArchiveGuard(c).requireChangeable(parent, name);
     quotas.requireEntry(parent, name, ONE_INODE);
   }
 
-  public void link(Command.HardLink m) {
+  public void checkLink(Command.HardLink m) {
     InodeRow file = c.inode(m.inode());
     if (file == null
         || file.attr().isDirectory()
@@ -89,32 +88,32 @@ public final class TreeGuard {
     }
     if (file.attr().links() == 0) {
       long bytes = UsageLedger.charge(file.attr(), c.fileMap(m.inode())).allocatedBytes();
-      quotas.requireNewFile(m.parent(), Set.of(), 0, null, file, () -> bytes);
+      quotas.requireFirstName(m.parent(), file, bytes);
     } else {
       links.requireLink(file, m.parent());
     }
   }
 
-  public void unlink(long parent, String name) {
+  public void checkUnlink(long parent, String name) {
     links.requireUnlink(parent, name);
   }
 
-  public void rename(Command.Rename m) {
+  public void checkRename(Command.Rename m) {
     if (!m.exchange() && !m.noReplace()) {
-      unlink(m.newParent(), m.newName());
+      checkUnlink(m.newParent(), m.newName());
     }
     EntryRow source =
         m.parent() == m.newParent() ? null : Inodes.entryIfValid(c, m.parent(), m.name());
     if (source != null) {
       EntryRow target = Inodes.entryIfValid(c, m.newParent(), m.newName());
-      move(m.parent(), m.newParent(), source, target);
+      checkMove(m.parent(), m.newParent(), source, target);
       if (m.exchange() && target != null) {
-        move(m.newParent(), m.parent(), target, source);
+        checkMove(m.newParent(), m.parent(), target, source);
       }
     }
   }
 
-  private void move(long parent, long newParent, EntryRow moved, @Nullable EntryRow replaced) {
+  private void checkMove(long parent, long newParent, EntryRow moved, @Nullable EntryRow replaced) {
     if (moved.type() == FileType.DIRECTORY) {
       int pending = UsageLedger.pending(c, moved.inode()).height() - 1;
       requireDepth(newParent, 1 + Math.max(pending, UsageLedger.of(c, moved.inode()).height()));
@@ -138,7 +137,7 @@ public final class TreeGuard {
   }
 
   /** Refuses a journal near a quota or during a snapshot. The writer then commits instead. */
-  public void openJournal(long inode) {
+  public void checkOpenJournal(long inode) {
     InodeRow file = c.inode(inode);
     if (file != null) {
       quotas.requireJournal(file);

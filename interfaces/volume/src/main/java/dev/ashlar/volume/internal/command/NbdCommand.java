@@ -112,7 +112,7 @@ public final class NbdCommand extends DescribedCommand {
         InsecureOption.requireLoopback(
             "listen", address, "turn security on (see docs/operate/SECURITY.md)");
       }
-      KnownMasters.keep(fs, in);
+      KnownMasters.storeWhenLearned(fs, in);
       fs.admin().announce("nbd", "volumes at " + endpoint);
       String process = "ashlar nbd at " + endpoint + " (pid " + ProcessHandle.current().pid() + ")";
       Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, process, ioTimeout);

@@ -55,7 +55,7 @@ public final class MappingMetrics {
       }
       // The client only learns of revoked certificates, so the metrics outlast an outage.
       try (AshlarFileSystem fs = AshlarFileSystem.connect(Connection.config(in), credentials)) {
-        KnownMasters.keep(fs, in);
+        KnownMasters.storeWhenLearned(fs, in);
         if (credentials != null) {
           var _ = fs.admin().revocations();
         }

@@ -226,7 +226,7 @@ public final class MappingProcesses {
       throws IOException, InterruptedException {
     Logs.toStandardError();
     List<String> given = ClientConfig.of(settings.cluster).masters();
-    ClientConfig config = ClientConfig.of(KnownMasters.update(given, terminal));
+    ClientConfig config = ClientConfig.of(KnownMasters.withStored(given, terminal));
     AshlarFileSystem fs =
         AshlarFileSystem.connect(
             config.withMemoryBytes(Math.min(config.memoryBytes(), GATEWAY_MEMORY_BYTES / 2)),
@@ -243,7 +243,7 @@ public final class MappingProcesses {
     NbdServer server = NbdServer.start(set.gatewaySocket(), exports, NbdServer.STALL_TIMEOUT);
     server.observe(exports::observer);
     GarbageLimit.start(GATEWAY_MEMORY_BYTES);
-    KnownMasters.keep(fs, given, terminal);
+    KnownMasters.storeWhenLearned(fs, given, terminal);
     fs.admin().announce("mapping", "mapped volumes");
     ShutdownHook.await(() -> {
       server.close();
