@@ -133,7 +133,7 @@ final class VersionEditor {
   }
 
   private static ObjectReply.@Nullable Placed unlessNoVersion(
-      Calls.Call<ObjectReply.Placed, AshlarException> move) throws AshlarException {
+      Calls.Call<ObjectReply.@Nullable Placed, AshlarException> move) throws AshlarException {
     return Calls.orNull(move, ErrorCode.INVALID, ErrorCode.NOT_FOUND, ErrorCode.IS_DIRECTORY);
   }
 

@@ -62,9 +62,8 @@ public final class AlertService {
             m.target().needsOptions() ? "A target with options needs ConfigureTarget" : "");
         yield store(m.target(), new AlertCommand.AddTarget(m.target()));
       }
-      case AlertRequest.ConfigureTarget m -> {
-        yield store(m.target(), new AlertCommand.ConfigureTarget(m.target()));
-      }
+      case AlertRequest.ConfigureTarget m ->
+          store(m.target(), new AlertCommand.ConfigureTarget(m.target()));
       case AlertRequest.ListFailures _ -> new AlertReply.Failures(board.failures());
       case AlertRequest.RemoveTarget m ->
           metadata.proposeAndWait(new AlertCommand.RemoveTarget(m.id()));

@@ -79,7 +79,8 @@ final class SealedPlan {
   }
 
   private void collect(Class<?> type, List<Class<?>> records) {
-    if (type.getAnnotation(RetiredTags.class) instanceof RetiredTags tags) {
+    RetiredTags tags = type.getAnnotation(RetiredTags.class);
+    if (tags != null) {
       Arrays.stream(tags.value()).asLongStream().forEach(retired::add);
     }
     for (Class<?> each : type.getPermittedSubclasses()) {
