@@ -85,7 +85,8 @@ final class ExtentWorld implements AutoCloseable {
 
   /** Completes the migrations, as a leader does before it reclaims anything. */
   void migrate() {
-    while (w.tables(Migration::next).orElse(null) instanceof Migration next) {
+    while (w.tables(Migration::next).isPresent()) {
+      Migration next = w.tables(Migration::next).orElseThrow();
       StateFixture.done(w.apply(w.tables(next::step)));
     }
   }
