@@ -39,6 +39,8 @@ final class FakeChunkServer implements AutoCloseable {
     OFTEN_BUSY,
     /** Requests are accepted but not answered, as by a paused process. */
     STALL,
+    /** Like {@link #STALL}, but only for reads of missing blocks. */
+    STALL_GONE,
     /** Every read returns one flipped bit. */
     CORRUPT,
     /** Writes succeed, but sealing fails. */
@@ -194,6 +196,10 @@ final class FakeChunkServer implements AutoCloseable {
         }
         case ChunkRequest.SealBlock s -> request.reply(seal(s));
         case ChunkRequest.ReadBlock r -> {
+          if (fault == Fault.STALL_GONE && !blocks.containsKey(r.block())) {
+            stalled.add(request);
+            return;
+          }
           read(r, request);
         }
         case ChunkRequest.StatBlock s -> request.reply(stat(s));
