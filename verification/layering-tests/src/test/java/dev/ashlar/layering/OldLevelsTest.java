@@ -46,7 +46,7 @@ class OldLevelsTest {
   void onlyTheListedFilesNameAnOldLevel() throws IOException {
     Set<String> allowed = new TreeSet<>();
     for (String line : ALLOWED.lines().toList()) {
-      String[] words = line.split(":? ");
+      String[] words = line.split(":? ", -1);
       for (int i = 1; i < words.length; i++) {
         allowed.add("dev.ashlar.master." + words[0] + "." + words[i]);
       }
