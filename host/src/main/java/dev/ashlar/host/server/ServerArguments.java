@@ -16,6 +16,7 @@ import dev.ashlar.cli.remote.InsecureOption;
 import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.Exposure;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -262,8 +263,8 @@ public final class ServerArguments {
     }
     if (!checkOnly()) {
       // A disk that hangs must not delay the start.
-      directories.forEach(directory ->
-          Thread.ofPlatform().daemon().name("confine").start(() -> confine(directory, isExempt)));
+      directories.forEach(
+          directory -> new WorkerThread("confine").start(() -> confine(directory, isExempt)));
     }
   }
 
