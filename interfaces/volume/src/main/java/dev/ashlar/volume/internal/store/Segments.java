@@ -16,7 +16,8 @@ import java.util.TreeMap;
  * Counts the written and the live blocks in each segment of a volume's store. A segment is an
  * aligned range of a <i>lane</i>, one of the store's data files. It is freed as a whole, and is
  * named by its first position. A block is live while a {@link Version} in the index points to it.
- * Not thread-safe.
+ * After a rollback several may do so, and each counts, so a segment can have more live blocks than
+ * written ones. Not thread-safe.
  */
 final class Segments {
   static final int BLOCKS = 8192;
@@ -109,7 +110,7 @@ final class Segments {
     long sum = 0;
     for (Segment segment : segments.values()) {
       Invariant.check(
-          0 <= segment.live && segment.live <= segment.written && segment.written <= BLOCKS,
+          0 <= segment.live && segment.written <= BLOCKS,
           () ->
               "The segment at %d of a volume's store counts %d live blocks of %d"
                   .formatted(segment.start, segment.live, segment.written));

@@ -13,17 +13,26 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A count that went to the wrong segment must not let the right one be freed. */
 final class SegmentInvariantsTest {
-  @ParameterizedTest
-  @ValueSource(ints = {-1, 9})
-  void storeFreesNothingWhileACountIsImpossible(int live) {
+  @Test
+  void storeFreesNothingWhileACountIsNegative() {
     Segments segments = new Segments();
     Segments.Segment seeminglyDead = segments.add(1);
     Segments.Segment wrong = segments.add(1);
     segments.addWritten(seeminglyDead, 8);
     segments.addWritten(wrong, 8);
     assertEquals(List.of(seeminglyDead, wrong), segments.dead());
-    wrong.live = live;
+    segments.count(new Version(0, 1, 1, wrong.start), -1);
     assertThrows(Invariant.Violation.class, segments::dead);
+  }
+
+  @Test
+  void severalVersionsMayPointToOneBlock() {
+    Segments segments = new Segments();
+    Segments.Segment segment = segments.add(1);
+    segments.addWritten(segment, 8);
+    segments.count(new Version(0, 8, 1, segment.start), 1);
+    segments.count(new Version(0, 8, 2, segment.start), 1);
+    assertEquals(List.of(), segments.dead());
   }
 
   @Test
