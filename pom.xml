@@ -16,12 +16,14 @@
     <module>common/protocol</module>
     <module>common/pki</module>
     <module>client</module>
+    <module>volume</module>
+    <module>cli</module>
     <module>common/lmdb</module>
     <module>metadata-master</module>
     <module>chunk-server</module>
     <module>verification/simulation</module>
     <module>common/http</module>
-    <module>interfaces/volume</module>
+    <module>interfaces/block</module>
     <module>interfaces/mount</module>
     <module>interfaces/s3</module>
     <module>examples</module>
@@ -44,7 +46,7 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <argLine/> <!-- must exist: surefire reads it late, JaCoCo may set it -->
-    <jvm.flags>"@${maven.multiModuleProjectDirectory}/client/src/main/resources/dev/ashlar/cli/internal/process/required.flags"</jvm.flags>
+    <jvm.flags>"@${maven.multiModuleProjectDirectory}/cli/src/main/resources/dev/ashlar/cli/process/required.flags"</jvm.flags>
     <!-- Tests are too short for most of C2's work to pay off. These are the flags of a master in roles.flags, with an exception for the codec. -->
     <test.jit.flags>-XX:InlineSmallCode=1000 -XX:FreqInlineSize=100 -XX:-C1UpdateMethodData -XX:Tier3InvokeNotifyFreqLog=14 -XX:Tier3BackedgeNotifyFreqLog=17 -XX:Tier4InvocationThreshold=200000 -XX:Tier4MinInvocationThreshold=24000 -XX:Tier4CompileThreshold=600000 -XX:Tier4BackEdgeThreshold=2000000 -XX:CompileCommand=quiet -XX:CompileCommand=CompileThresholdScaling,dev.ashlar.erasure.*::*,0.02</test.jit.flags>
     <!-- Netty samples buffers and logs their leaks. The level paranoid takes a stack trace at every access. -->
@@ -70,6 +72,8 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>chunk-server</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>cli</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>block</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>mount</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>s3</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>monitor</artifactId><version>${project.version}</version></dependency>

@@ -7,6 +7,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>metadata-master</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>chunk-server</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>cli</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>monitor</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>pki</artifactId></dependency>

@@ -8,7 +8,9 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>metadata-master</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>chunk-server</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>cli</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>block</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>mount</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>s3</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>monitor</artifactId></dependency>

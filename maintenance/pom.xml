@@ -5,6 +5,7 @@
   <dependencies>
     <dependency><groupId>dev.ashlar</groupId><artifactId>metadata-master</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>cli</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>s3</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>

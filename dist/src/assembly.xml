@@ -11,7 +11,7 @@
         <include>docs/**</include><include>deploy/**</include></includes>
     </fileSet>
     <fileSet>
-      <directory>${project.basedir}/../client/src/main/resources/dev/ashlar/cli/internal/process</directory>
+      <directory>${project.basedir}/../cli/src/main/resources/dev/ashlar/cli/process</directory>
       <outputDirectory>lib</outputDirectory><fileMode>0644</fileMode><includes><include>*.flags</include></includes>
     </fileSet>
     <fileSet>

@@ -27,7 +27,7 @@
         <outputFile>${project.build.directory}/ashlar-hadoop.jar</outputFile>
         <artifactSet><includes><include>dev.ashlar:*</include><include>io.netty:*</include><include>org.jspecify:*</include></includes></artifactSet>
         <filters><filter><artifact>*:*</artifact><excludes>
-          <exclude>dev/ashlar/cli/**</exclude><exclude>dev/ashlar/client/nio/**</exclude><exclude>dev/ashlar/files/**</exclude>
+          <exclude>dev/ashlar/client/nio/**</exclude><exclude>dev/ashlar/files/**</exclude>
           <exclude>dev/ashlar/hadoop/HadoopFileSystem.class</exclude><exclude>dev/ashlar/hadoop/HadoopAbstractFileSystem.class</exclude>
           <exclude>META-INF/services/java.*</exclude><exclude>META-INF/services/reactor.*</exclude>
           <exclude>META-INF/MANIFEST.MF</exclude><exclude>META-INF/INDEX.LIST</exclude><exclude>META-INF/io.netty.*</exclude>

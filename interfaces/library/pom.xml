@@ -7,13 +7,13 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
   </dependencies>
   <build><plugins>
-    <!-- The client as one jar, which works beside any other Netty. Only the command line needs Jackson. -->
+    <!-- The client as one jar, which works beside any other Netty. -->
     <plugin><artifactId>maven-shade-plugin</artifactId><executions><execution>
       <phase>package</phase><goals><goal>shade</goal></goals><configuration>
         <outputFile>${project.build.directory}/ashlar-client.jar</outputFile>
         <artifactSet><includes><include>dev.ashlar:*</include><include>io.netty:*</include></includes></artifactSet>
         <filters><filter><artifact>*:*</artifact><excludes>
-          <exclude>dev/ashlar/cli/**</exclude><exclude>META-INF/services/reactor.*</exclude><exclude>META-INF/maven/**</exclude>
+          <exclude>META-INF/services/reactor.*</exclude><exclude>META-INF/maven/**</exclude>
           <exclude>META-INF/MANIFEST.MF</exclude><exclude>META-INF/INDEX.LIST</exclude><exclude>META-INF/io.netty.*</exclude>
           <exclude>META-INF/native-image/**</exclude><exclude>META-INF/versions/**</exclude><exclude>module-info.class</exclude>
         </excludes></filter></filters>

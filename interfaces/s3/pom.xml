@@ -6,6 +6,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>http</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>protocol</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>cli</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-core</artifactId></dependency>
     <dependency><groupId>com.dynatrace.hash4j</groupId><artifactId>hash4j</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>

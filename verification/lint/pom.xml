@@ -48,12 +48,12 @@
       </annotationProcessorPaths>
     </configuration><executions>
       <execution><id>main</id><goals><goal>compile</goal></goals><configuration>
-        <includes><include>**/src/main/java/**/*.java</include><include>**/src/fixtures/java/**/*.java</include></includes>
+        <includes><include>**/src/main/java/**/*.java</include><include>metadata-master/src/fixtures/java/**/*.java</include><include>chunk-server/src/fixtures/java/**/*.java</include></includes>
         <excludes><exclude>**/target/**</exclude></excludes>
         <compilerArgs combine.children="append"><arg>-Xplugin:ErrorProne ${errorprone.flags} -Xep:NullAway:ERROR</arg></compilerArgs>
       </configuration></execution>
       <execution><id>tests</id><goals><goal>testCompile</goal></goals><configuration>
-        <testIncludes><include>**/src/test/java/**/*.java</include><include>**/src/it/java/**/*.java</include></testIncludes>
+        <testIncludes><include>**/src/test/java/**/*.java</include><include>**/src/it/java/**/*.java</include><include>client/src/fixtures/java/**/*.java</include><include>volume/src/fixtures/java/**/*.java</include></testIncludes>
         <testExcludes><exclude>**/target/**</exclude></testExcludes>
         <compilerArgs combine.children="append"><arg>-Xplugin:ErrorProne ${errorprone.flags} -Xep:NullAway:OFF</arg></compilerArgs>
       </configuration></execution>

@@ -4,6 +4,7 @@
   <artifactId>torture</artifactId>
   <dependencies>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>cli</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>mount</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>launcher</artifactId></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId></dependency>

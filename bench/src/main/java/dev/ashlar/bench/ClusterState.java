@@ -1,6 +1,6 @@
 package dev.ashlar.bench;
 
-import dev.ashlar.cli.internal.process.NettyDefaults;
+import dev.ashlar.cli.process.NettyDefaults;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.volume.AttachedVolume;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package dev.ashlar.bench;
 
-import dev.ashlar.cli.internal.process.NettyDefaults;
+import dev.ashlar.cli.process.NettyDefaults;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package dev.ashlar.bench;
 
-import dev.ashlar.cli.internal.process.PidFile;
+import dev.ashlar.cli.process.PidFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

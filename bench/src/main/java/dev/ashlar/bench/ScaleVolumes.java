@@ -1,17 +1,17 @@
 package dev.ashlar.bench;
 
+import dev.ashlar.block.nbd.NbdClient;
+import dev.ashlar.block.nbd.OpenExport;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.SnapshotNames;
-import dev.ashlar.protocol.access.VolumeFiles;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.ScheduledNames;
+import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.nbd.NbdClient;
-import dev.ashlar.volume.nbd.OpenExport;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -8,7 +8,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.access.RevocationFeed;
-import dev.ashlar.protocol.internal.ClientProcess;
+import dev.ashlar.protocol.internal.process.ClientProcess;
 import dev.ashlar.protocol.internal.process.Release;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ExtentReply;

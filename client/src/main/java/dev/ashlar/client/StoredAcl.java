@@ -3,8 +3,8 @@ package dev.ashlar.client;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
-import dev.ashlar.protocol.internal.Modes;
+import dev.ashlar.protocol.access.Modes;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import org.jspecify.annotations.Nullable;
 

@@ -6,7 +6,7 @@ import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.SnapshotNames;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.SnapshotDiff;

@@ -1,7 +1,7 @@
 package dev.ashlar.files;
 
 import dev.ashlar.client.FileLocks;
-import dev.ashlar.files.internal.LockGrant;
+import dev.ashlar.client.LockGrant;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -3,10 +3,10 @@ package dev.ashlar.files;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.files.internal.PolicyCheck;
+import dev.ashlar.client.policy.PolicyCheck;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.nio.file.Path;

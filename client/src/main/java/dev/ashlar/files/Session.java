@@ -5,7 +5,7 @@ import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.nio.internal.ProviderAccess;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.FileSystem;

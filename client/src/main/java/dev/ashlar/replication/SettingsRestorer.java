@@ -3,7 +3,7 @@ package dev.ashlar.replication;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.ScheduledNames;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.internal.QuotaLimits;

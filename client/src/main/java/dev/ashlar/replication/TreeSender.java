@@ -8,7 +8,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
 import dev.ashlar.protocol.internal.text.SafeText;
 import dev.ashlar.protocol.message.Attr;

@@ -1,14 +1,14 @@
 package dev.ashlar.launcher;
 
+import dev.ashlar.block.mapping.ClientShutdown;
+import dev.ashlar.block.mapping.MappingProcesses;
 import dev.ashlar.cli.Program;
+import dev.ashlar.cli.ProgramInfo;
 import dev.ashlar.cli.Terminal;
-import dev.ashlar.cli.internal.process.ProcessSetup;
-import dev.ashlar.cli.internal.process.ProgramInfo;
-import dev.ashlar.cli.internal.process.ShutdownHook;
+import dev.ashlar.cli.process.ProcessSetup;
+import dev.ashlar.cli.process.ShutdownHook;
 import dev.ashlar.host.server.MaintenanceProcess;
 import dev.ashlar.launcher.completion.CompleteCommand;
-import dev.ashlar.volume.internal.mapping.ClientShutdown;
-import dev.ashlar.volume.internal.mapping.MappingProcesses;
 import java.util.List;
 
 /**

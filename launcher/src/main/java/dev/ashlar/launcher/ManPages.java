@@ -1,12 +1,12 @@
 package dev.ashlar.launcher;
 
+import dev.ashlar.cli.Action;
 import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.ClusterOptions;
+import dev.ashlar.cli.CompoundCommand;
+import dev.ashlar.cli.Description;
 import dev.ashlar.cli.Program;
-import dev.ashlar.cli.internal.Action;
-import dev.ashlar.cli.internal.CompoundCommand;
-import dev.ashlar.cli.internal.Description;
-import dev.ashlar.cli.internal.process.ProgramInfo;
-import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.cli.ProgramInfo;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -130,7 +130,7 @@ public final class ManPages {
         line(escape((sentence(one.summary()) + " " + one.details()).strip()));
         options(
             one.options().stream()
-                .filter(o -> !Connection.options().hasOption(o.getKey()))
+                .filter(o -> !ClusterOptions.all().hasOption(o.getKey()))
                 .toList());
       }
     }

@@ -1,9 +1,9 @@
 package dev.ashlar.launcher;
 
 import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import java.util.List;
 import org.apache.commons.cli.Options;

@@ -1,16 +1,16 @@
 package dev.ashlar.launcher;
 
+import dev.ashlar.block.nbd.CacheMode;
+import dev.ashlar.block.nbd.NbdClient;
+import dev.ashlar.block.nbd.NbdServer;
+import dev.ashlar.block.nbd.OpenExport;
+import dev.ashlar.block.nbd.VolumeExports;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.nbd.CacheMode;
-import dev.ashlar.volume.nbd.NbdClient;
-import dev.ashlar.volume.nbd.NbdServer;
-import dev.ashlar.volume.nbd.OpenExport;
-import dev.ashlar.volume.nbd.VolumeExports;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -2,7 +2,7 @@ package dev.ashlar.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.cli.internal.process.Logs;
+import dev.ashlar.cli.process.Logs;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.testing.JavaProcess;
 import java.io.IOException;

@@ -8,6 +8,8 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.ashlar.block.nbd.NbdServer;
+import dev.ashlar.block.nbd.VolumeExports;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.server.HttpOption;
@@ -25,8 +27,6 @@ import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.testing.Ports;
 import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.nbd.NbdServer;
-import dev.ashlar.volume.nbd.VolumeExports;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -1,6 +1,6 @@
 package dev.ashlar.maintenance;
 
-import dev.ashlar.cli.internal.SpaceOutlook;
+import dev.ashlar.cli.status.SpaceOutlook;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.client.Compactor;

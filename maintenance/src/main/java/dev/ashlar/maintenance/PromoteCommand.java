@@ -1,12 +1,13 @@
 package dev.ashlar.maintenance;
 
+import dev.ashlar.cli.ClusterOptions;
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.maintenance.site.SiteAccess;
@@ -39,7 +40,7 @@ public final class PromoteCommand extends DescribedCommand {
 
   @Override
   public Options options() {
-    return Connection.options()
+    return ClusterOptions.all()
         .addOption(
             CommandOptions.value("volume", "NAME", "promote this volume instead of a directory"))
         .addOption(CommandOptions.value("job", "NAME", "promote everything that this job copies"));

@@ -1,5 +1,8 @@
 package dev.ashlar.maintenance;
 
+import dev.ashlar.cli.ClusterOptions;
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
@@ -7,24 +10,22 @@ import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.command.ScheduleOptions;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
-import dev.ashlar.cli.internal.GatewayMonitor;
-import dev.ashlar.cli.internal.LockOptions;
+import dev.ashlar.cli.gateway.GatewayMonitor;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.cli.snapshot.LockOptions;
+import dev.ashlar.cli.snapshot.ScheduleOptions;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.job.Job;
 import dev.ashlar.protocol.internal.job.JobReporter;
 import dev.ashlar.protocol.internal.job.JobRunner;
 import dev.ashlar.protocol.internal.names.CopyHolds;
+import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;
@@ -89,7 +90,7 @@ public final class ReplicateCommand extends DescribedCommand {
 
   @Override
   public Options options() {
-    return Connection.options()
+    return ClusterOptions.all()
         .addOptions(http.options())
         .addOption(
             CommandOptions.value("volume", "NAME", "replicate this volume instead of a directory"))

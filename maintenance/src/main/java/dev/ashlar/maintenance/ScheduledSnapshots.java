@@ -8,7 +8,7 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.job.Job;
 import dev.ashlar.protocol.internal.names.ScheduledNames;
 import dev.ashlar.protocol.message.Attr;

@@ -1,12 +1,12 @@
 package dev.ashlar.maintenance;
 
+import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.GatewayMonitor;
+import dev.ashlar.cli.gateway.GatewayMonitor;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.maintenance.site.JobLock;
@@ -15,11 +15,11 @@ import dev.ashlar.maintenance.site.SiteReplication;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.job.Job;
 import dev.ashlar.protocol.internal.job.JobReporter;
 import dev.ashlar.protocol.internal.job.JobRunner;
+import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;

@@ -2,7 +2,7 @@ package dev.ashlar.chunkserver.drive;
 
 import dev.ashlar.linux.MountEntry;
 import dev.ashlar.linux.ProcFs;
-import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.disk.Drive;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package dev.ashlar.chunkserver.drive;
 
-import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.disk.Drive;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

@@ -5,7 +5,7 @@ import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.directory.BlankPath;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.disk.Drive;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcSender;
 import dev.ashlar.protocol.security.Credentials;

@@ -3,7 +3,7 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.DiskCondition;
+import dev.ashlar.protocol.internal.disk.DiskCondition;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;

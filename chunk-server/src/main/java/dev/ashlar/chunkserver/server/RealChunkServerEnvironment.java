@@ -10,7 +10,7 @@ import dev.ashlar.chunkserver.store.engine.DiskStore;
 import dev.ashlar.linux.Encryption;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.disk.Drive;
 import dev.ashlar.protocol.rpc.EventLoops;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.linux.ProcFs;
 import dev.ashlar.linux.Programs;
-import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.disk.Drive;
 import dev.ashlar.testing.SourceTree;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.protocol.internal.Drive.Smart;
+import dev.ashlar.protocol.internal.disk.Drive.Smart;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -2,7 +2,7 @@ package dev.ashlar.chunkserver.server;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.disk.Drive;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import java.util.ArrayDeque;

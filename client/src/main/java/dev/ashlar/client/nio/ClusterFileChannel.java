@@ -8,7 +8,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 
 import dev.ashlar.client.OpenFile;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.Closeable;
 import java.io.IOException;

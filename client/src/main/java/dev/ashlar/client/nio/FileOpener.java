@@ -14,7 +14,7 @@ import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.nio.internal.ProviderAccess.Entry;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.BufferedInputStream;
 import java.io.IOException;

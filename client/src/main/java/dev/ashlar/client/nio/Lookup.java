@@ -7,7 +7,7 @@ import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.client.nio.internal.ProviderAccess.Entry;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
-import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package dev.ashlar.client.nio;
 
-import dev.ashlar.protocol.internal.Modes;
+import dev.ashlar.protocol.access.Modes;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermission;
 import java.util.EnumSet;

@@ -4,7 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.SnapshotNames;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica.Point;

@@ -1,7 +1,7 @@
 package dev.ashlar.replication.internal;
 
-import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.internal.names.CopyHolds;
+import dev.ashlar.protocol.internal.names.Retention;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.regex.Matcher;

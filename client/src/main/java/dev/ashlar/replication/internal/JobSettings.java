@@ -2,7 +2,7 @@ package dev.ashlar.replication.internal;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Retention;
+import dev.ashlar.protocol.internal.names.Retention;
 import dev.ashlar.protocol.internal.names.ScheduledNames;
 import dev.ashlar.replication.Replica.Point;
 import java.time.Duration;

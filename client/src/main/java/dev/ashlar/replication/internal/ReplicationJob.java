@@ -8,7 +8,7 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.replication.Change;

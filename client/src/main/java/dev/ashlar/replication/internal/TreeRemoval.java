@@ -3,7 +3,7 @@ package dev.ashlar.replication.internal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.text.SafeText;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply.Entry;

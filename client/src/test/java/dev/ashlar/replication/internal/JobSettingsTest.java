@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.Retention;
+import dev.ashlar.protocol.internal.names.Retention;
 import dev.ashlar.replication.Replica.Point;
 import java.time.Duration;
 import java.time.Instant;

@@ -1,5 +1,8 @@
 package dev.ashlar.host.admin;
 
+import dev.ashlar.cli.Action;
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.CompoundCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
@@ -7,12 +10,9 @@ import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.config.Addresses;
+import dev.ashlar.cli.config.Setting;
 import dev.ashlar.cli.fsck.RollbackFindings;
-import dev.ashlar.cli.internal.Action;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.CompoundCommand;
-import dev.ashlar.cli.internal.config.Addresses;
-import dev.ashlar.cli.internal.config.Setting;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;

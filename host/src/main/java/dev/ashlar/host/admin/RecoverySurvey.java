@@ -2,7 +2,7 @@ package dev.ashlar.host.admin;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Terminal;
-import dev.ashlar.cli.internal.ProgressNotice;
+import dev.ashlar.cli.output.ProgressNotice;
 import dev.ashlar.client.DiskBackups;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.backup.RecoveredState;

@@ -2,7 +2,7 @@ package dev.ashlar.host.notify;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.ashlar.protocol.internal.NotifyTarget;
+import dev.ashlar.protocol.internal.notify.NotifyTarget;
 
 /** Formats a notification as an RFC 5322 message. The mail system adds the date and the id. */
 final class MailMessage {

@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Terminal;
-import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.event.Event;
 import dev.ashlar.protocol.internal.health.Bulletin;
 import dev.ashlar.protocol.internal.health.Cause;
 import dev.ashlar.protocol.internal.health.ClusterName;
-import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.internal.health.HealthReason;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.LinkedHashMap;

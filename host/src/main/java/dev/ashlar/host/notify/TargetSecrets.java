@@ -2,8 +2,8 @@ package dev.ashlar.host.notify;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.ashlar.protocol.internal.NotifyTarget;
-import dev.ashlar.protocol.internal.TargetOptions;
+import dev.ashlar.protocol.internal.notify.NotifyTarget;
+import dev.ashlar.protocol.internal.notify.TargetOptions;
 import java.net.URI;
 import java.util.ArrayList;
 import java.util.Base64;

@@ -1,13 +1,13 @@
 package dev.ashlar.host.server;
 
+import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.ProgramInfo;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.GatewayMonitor;
-import dev.ashlar.cli.internal.config.Addresses;
-import dev.ashlar.cli.internal.config.Setting;
-import dev.ashlar.cli.internal.process.ProgramInfo;
+import dev.ashlar.cli.config.Addresses;
+import dev.ashlar.cli.config.Setting;
+import dev.ashlar.cli.gateway.GatewayMonitor;
 import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.security.Credentials;

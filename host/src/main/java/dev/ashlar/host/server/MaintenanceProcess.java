@@ -1,8 +1,8 @@
 package dev.ashlar.host.server;
 
 import dev.ashlar.cli.ExitCode;
-import dev.ashlar.cli.internal.process.JavaCommand;
-import dev.ashlar.cli.internal.process.Logs;
+import dev.ashlar.cli.process.JavaCommand;
+import dev.ashlar.cli.process.Logs;
 import dev.ashlar.client.Compactor;
 import dev.ashlar.maintenance.Maintenance;
 import dev.ashlar.maintenance.Worker;

@@ -1,13 +1,13 @@
 package dev.ashlar.host.server;
 
+import dev.ashlar.cli.ChoiceOption;
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.ChoiceOption;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
-import dev.ashlar.cli.internal.config.Addresses;
-import dev.ashlar.cli.internal.config.Setting;
-import dev.ashlar.cli.internal.process.GarbageLimit;
+import dev.ashlar.cli.config.Addresses;
+import dev.ashlar.cli.config.Setting;
+import dev.ashlar.cli.process.GarbageLimit;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.linux.Encryption;
 import dev.ashlar.master.leader.liveness.Timing;

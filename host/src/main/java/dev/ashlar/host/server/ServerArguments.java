@@ -1,18 +1,19 @@
 package dev.ashlar.host.server;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.cli.ClusterOptions;
+import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.config.Addresses;
-import dev.ashlar.cli.internal.config.ConfigFile;
-import dev.ashlar.cli.internal.config.PathSyntax;
-import dev.ashlar.cli.internal.config.Setting;
-import dev.ashlar.cli.internal.config.ValueSyntax;
+import dev.ashlar.cli.config.Addresses;
+import dev.ashlar.cli.config.ConfigFile;
+import dev.ashlar.cli.config.PathSyntax;
+import dev.ashlar.cli.config.Setting;
+import dev.ashlar.cli.config.ValueSyntax;
+import dev.ashlar.cli.gateway.InsecureOption;
 import dev.ashlar.cli.remote.CredentialsOption;
-import dev.ashlar.cli.remote.InsecureOption;
 import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.protocol.AshlarException;
@@ -70,7 +71,7 @@ public final class ServerArguments {
                 "file of KEY=VALUE lines, with these flags as keys; flags override it"),
             CommandOptions.flag(
                 CHECK_CONFIG, "print the effective settings and exit without starting"),
-            CredentialsOption.option(),
+            ClusterOptions.credentials(),
             InsecureOption.option(),
             CommandOptions.flag(REQUIRE_ENCRYPTION, "refuse a directory that is not on LUKS"))
         .addOptions(HttpOption.INSTANCE.options())
@@ -215,7 +216,7 @@ public final class ServerArguments {
 
   /** The credentials that the flag, the file or the environment names, in that order. */
   public @Nullable Credentials credentials(IdentityRole role) throws UsageException {
-    String key = CredentialsOption.NAME;
+    String key = ClusterOptions.CREDENTIALS;
     Path directory;
     if (!lines(key).isEmpty()) {
       directory = paths.path(required(key)); // an empty line must not turn security off

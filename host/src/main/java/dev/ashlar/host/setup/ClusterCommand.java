@@ -1,12 +1,12 @@
 package dev.ashlar.host.setup;
 
+import dev.ashlar.cli.Action;
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.CompoundCommand;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.Action;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.concurrent.Retry;

@@ -2,14 +2,14 @@ package dev.ashlar.host.setup;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.cli.Action;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.Action;
-import dev.ashlar.cli.internal.DiskOperand;
-import dev.ashlar.cli.internal.ReplacedDisks;
-import dev.ashlar.cli.internal.config.ValueSyntax;
+import dev.ashlar.cli.admin.DiskOperand;
+import dev.ashlar.cli.admin.ReplacedDisks;
+import dev.ashlar.cli.config.ValueSyntax;
 import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.protocol.Plural;

@@ -1,13 +1,13 @@
 package dev.ashlar.host.setup;
 
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;

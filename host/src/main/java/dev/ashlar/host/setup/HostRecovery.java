@@ -4,7 +4,7 @@ import dev.ashlar.chunkserver.server.ChunkServerConfig;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.config.ValueSyntax;
+import dev.ashlar.cli.config.ValueSyntax;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.host.admin.Confirmation;
 import dev.ashlar.host.admin.RecoverySources;

@@ -1,11 +1,11 @@
 package dev.ashlar.host.setup;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.protocol.security.PemFiles;
 import java.io.Closeable;

@@ -1,9 +1,9 @@
 package dev.ashlar.host.setup;
 
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.DescribedCommand;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;

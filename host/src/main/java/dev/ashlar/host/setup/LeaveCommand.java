@@ -2,14 +2,14 @@ package dev.ashlar.host.setup;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
-import dev.ashlar.cli.internal.KnownMasters;
 import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.cli.remote.KnownMasters;
 import dev.ashlar.host.notify.RunningNotifier;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.protocol.message.ClusterStatus;

@@ -2,7 +2,7 @@ package dev.ashlar.host.setup;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.command.Drains;
+import dev.ashlar.cli.admin.Drains;
 import dev.ashlar.host.admin.SecurityCommand;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Inventory;

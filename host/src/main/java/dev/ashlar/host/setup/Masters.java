@@ -7,7 +7,7 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.host.admin.Confirmation;
 import dev.ashlar.host.admin.RecoveryCompletion;
 import dev.ashlar.host.admin.RecoverySources;
-import dev.ashlar.protocol.internal.DiskDetails;
+import dev.ashlar.protocol.internal.disk.DiskDetails;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.HealthReport;

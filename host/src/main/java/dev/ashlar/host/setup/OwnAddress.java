@@ -2,8 +2,8 @@ package dev.ashlar.host.setup;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.config.Addresses;
-import dev.ashlar.cli.internal.config.Setting;
+import dev.ashlar.cli.config.Addresses;
+import dev.ashlar.cli.config.Setting;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;

@@ -1,11 +1,11 @@
 package dev.ashlar.host.setup;
 
+import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.ArrayList;

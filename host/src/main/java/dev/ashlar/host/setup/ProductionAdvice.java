@@ -1,14 +1,14 @@
 package dev.ashlar.host.setup;
 
+import dev.ashlar.cli.ClusterOptions;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
-import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.ObjectStore;
 import dev.ashlar.client.Paths;
 import dev.ashlar.host.setup.HostChecks.Finding;
-import dev.ashlar.protocol.internal.ClientProcess;
+import dev.ashlar.protocol.internal.process.ClientProcess;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.security.Credentials;
@@ -116,11 +116,11 @@ final class ProductionAdvice {
    * @param deadline how long each request waits for the cluster
    */
   static List<Finding> aboutClusterOfEnvironment(Host host, Terminal terminal, Duration deadline) {
-    String cluster = terminal.variable(Connection.VARIABLE);
+    String cluster = terminal.variable(ClusterOptions.CLUSTER_VARIABLE);
     if (cluster == null) {
       return List.of();
     }
-    String check = "the cluster in " + Connection.VARIABLE;
+    String check = "the cluster in " + ClusterOptions.CLUSTER_VARIABLE;
     String credentials = terminal.variable(Credentials.VARIABLE);
     try (Masters masters =
         host.machine.connect(
@@ -147,7 +147,7 @@ final class ProductionAdvice {
               false,
               "It could not be checked: " + Program.explain(e),
               "Start the cluster, or correct %s and %s"
-                  .formatted(Connection.VARIABLE, Credentials.VARIABLE)));
+                  .formatted(ClusterOptions.CLUSTER_VARIABLE, Credentials.VARIABLE)));
     }
   }
 

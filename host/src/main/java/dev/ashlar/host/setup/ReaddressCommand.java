@@ -1,14 +1,14 @@
 package dev.ashlar.host.setup;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
-import dev.ashlar.cli.internal.config.Addresses;
-import dev.ashlar.cli.internal.config.Setting;
+import dev.ashlar.cli.config.Addresses;
+import dev.ashlar.cli.config.Setting;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterConfig.Peer;

@@ -1,18 +1,18 @@
 package dev.ashlar.host.setup;
 
+import dev.ashlar.cli.Action;
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.CompoundCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.command.JsonOutput;
-import dev.ashlar.cli.internal.Action;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.CompoundCommand;
-import dev.ashlar.cli.internal.config.ConfigFile;
-import dev.ashlar.cli.internal.config.Setting;
-import dev.ashlar.cli.internal.config.ValueSyntax;
+import dev.ashlar.cli.config.ConfigFile;
+import dev.ashlar.cli.config.Setting;
+import dev.ashlar.cli.config.ValueSyntax;
+import dev.ashlar.cli.output.JsonOutput;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.Paths;

@@ -8,7 +8,7 @@ import com.fasterxml.jackson.core.JsonToken;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
-import dev.ashlar.protocol.internal.TargetOptions.Format;
+import dev.ashlar.protocol.internal.notify.TargetOptions.Format;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

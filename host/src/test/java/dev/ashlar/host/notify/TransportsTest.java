@@ -8,9 +8,9 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.pki.CertificateAuthority;
-import dev.ashlar.protocol.internal.Event;
-import dev.ashlar.protocol.internal.NotifyTarget;
-import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.internal.event.Event;
+import dev.ashlar.protocol.internal.health.HealthReason;
+import dev.ashlar.protocol.internal.notify.NotifyTarget;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.protocol.security.PemFiles;

@@ -5,11 +5,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.protocol.internal.Event;
-import dev.ashlar.protocol.internal.NotifyTarget;
-import dev.ashlar.protocol.internal.TargetOptions;
-import dev.ashlar.protocol.internal.TargetOptions.Format;
-import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.internal.event.Event;
+import dev.ashlar.protocol.internal.health.HealthReason;
+import dev.ashlar.protocol.internal.notify.NotifyTarget;
+import dev.ashlar.protocol.internal.notify.TargetOptions;
+import dev.ashlar.protocol.internal.notify.TargetOptions.Format;
 import java.io.IOException;
 import java.util.Collections;
 import java.util.List;

@@ -15,7 +15,7 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.command.DiskCommand;
+import dev.ashlar.cli.admin.DiskCommand;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.linux.Programs;

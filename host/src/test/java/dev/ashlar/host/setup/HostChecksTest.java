@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.linux.Programs;
-import dev.ashlar.protocol.internal.ClientProcess;
+import dev.ashlar.protocol.internal.process.ClientProcess;
 import dev.ashlar.protocol.message.Inventory;
 import java.io.IOException;
 import java.nio.file.Files;

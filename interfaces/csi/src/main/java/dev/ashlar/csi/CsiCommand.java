@@ -2,17 +2,18 @@ package dev.ashlar.csi;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.ashlar.cli.ClusterOptions;
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
-import dev.ashlar.cli.internal.KnownMasters;
-import dev.ashlar.cli.internal.process.Logs;
-import dev.ashlar.cli.internal.process.ShutdownHook;
+import dev.ashlar.cli.process.Logs;
+import dev.ashlar.cli.process.ShutdownHook;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.cli.remote.KnownMasters;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.linux.Libc;
@@ -60,7 +61,7 @@ final class CsiCommand extends DescribedCommand {
   @Override
   public Options options() {
     return CommandOptions.add(
-        Connection.options(),
+        ClusterOptions.all(),
         CommandOptions.value("endpoint", "unix://PATH", "the socket to serve"),
         CommandOptions.flag("controller", "create, attach and delete volumes and snapshots"),
         CommandOptions.value(
@@ -187,7 +188,7 @@ final class CsiCommand extends DescribedCommand {
     List<String> masters = Stream.concat(given.stream(), learned.stream()).distinct().toList();
     return List.of(
         "env",
-        Connection.VARIABLE + "=" + String.join(",", masters),
+        ClusterOptions.CLUSTER_VARIABLE + "=" + String.join(",", masters),
         Credentials.VARIABLE + "=" + credentials,
         System.getProperty("ashlar.program", "ashlar"));
   }

@@ -1,9 +1,9 @@
 package dev.ashlar.csi;
 
 import dev.ashlar.cli.Program;
-import dev.ashlar.cli.internal.process.ProcessSetup;
-import dev.ashlar.cli.internal.process.ProgramInfo;
-import dev.ashlar.cli.internal.process.ShutdownHook;
+import dev.ashlar.cli.ProgramInfo;
+import dev.ashlar.cli.process.ProcessSetup;
+import dev.ashlar.cli.process.ShutdownHook;
 import java.util.List;
 
 /** The entry point of {@code ashlar csi}, whose class path has gRPC. */

@@ -1,7 +1,7 @@
 package dev.ashlar.csi;
 
 import com.google.protobuf.BoolValue;
-import dev.ashlar.cli.internal.process.ProgramInfo;
+import dev.ashlar.cli.ProgramInfo;
 import dev.ashlar.csi.v1.Capabilities;
 import dev.ashlar.csi.v1.PluginInfo;
 import dev.ashlar.csi.v1.ProbeResponse;

@@ -38,7 +38,7 @@ import dev.ashlar.volume.VolumeConnection;
 import dev.ashlar.volume.VolumeHost;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.internal.attachment.Attachments;
+import dev.ashlar.volume.attachment.Attachments;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.InputStream;

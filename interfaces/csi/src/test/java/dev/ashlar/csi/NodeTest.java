@@ -16,7 +16,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.ashlar.cli.internal.process.PidFile;
+import dev.ashlar.cli.process.PidFile;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.csi.v1.CreateVolumeRequest;
@@ -30,7 +30,7 @@ import dev.ashlar.linux.MountEntry;
 import dev.ashlar.linux.ProcFs;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.testing.ProcessCluster;
-import dev.ashlar.volume.internal.attachment.Attachments;
+import dev.ashlar.volume.attachment.Attachments;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;

@@ -1,7 +1,7 @@
 package dev.ashlar.hadoop;
 
 import dev.ashlar.client.FileReader;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;

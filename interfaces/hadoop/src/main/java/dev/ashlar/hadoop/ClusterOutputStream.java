@@ -2,7 +2,7 @@ package dev.ashlar.hadoop;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;

@@ -1,8 +1,8 @@
 package dev.ashlar.hadoop;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.Retry;
+import dev.ashlar.protocol.internal.errors.Calls;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,8 +1,8 @@
 package dev.ashlar.monitor;
 
 import dev.ashlar.chunkserver.server.ChunkServer;
-import dev.ashlar.cli.internal.GatewayMonitor;
-import dev.ashlar.cli.internal.RequestCounts;
+import dev.ashlar.cli.gateway.GatewayMonitor;
+import dev.ashlar.cli.gateway.RequestCounts;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.http.HttpServer;
 import dev.ashlar.master.server.MasterConfig;

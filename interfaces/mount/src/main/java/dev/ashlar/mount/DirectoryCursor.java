@@ -9,7 +9,7 @@ import dev.ashlar.mount.fuse.DirectoryReply;
 import dev.ashlar.mount.fuse.NodeInfo;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.util.function.Predicate;

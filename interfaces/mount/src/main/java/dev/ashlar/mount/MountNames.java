@@ -12,7 +12,7 @@ import dev.ashlar.mount.fuse.NodeInfo;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -2,8 +2,8 @@ package dev.ashlar.s3;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.Retry;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.job.Job;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.ObjectReply;

@@ -6,7 +6,7 @@ import dev.ashlar.client.CommitOptions;
 import dev.ashlar.client.FileRange;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
-import dev.ashlar.files.internal.DefaultPolicyChanges;
+import dev.ashlar.client.policy.DefaultPolicyChanges;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;

@@ -1,19 +1,20 @@
 package dev.ashlar.launcher.completion;
 
+import dev.ashlar.cli.ClusterOptions;
 import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Terminal;
-import dev.ashlar.cli.internal.DiskDetailsQuery;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.cli.status.DiskDetailsQuery;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.internal.Calls;
-import dev.ashlar.protocol.internal.DiskDetails;
-import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
+import dev.ashlar.protocol.internal.disk.DiskDetails;
+import dev.ashlar.protocol.internal.disk.Drive;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Inventory;
@@ -71,7 +72,7 @@ record ClusterNames(Terminal terminal) implements Completer.Names {
         connection.stream()
             .map(word -> home != null && word.startsWith("~/") ? home + word.substring(1) : word)
             .toArray(String[]::new);
-    return new Invocation(new DefaultParser().parse(Connection.options(), words), terminal);
+    return new Invocation(new DefaultParser().parse(ClusterOptions.all(), words), terminal);
   }
 
   private static List<String> names(AshlarFileSystem fs, ValueKind kind, String prefix)

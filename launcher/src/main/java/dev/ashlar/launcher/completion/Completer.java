@@ -1,14 +1,14 @@
 package dev.ashlar.launcher.completion;
 
+import dev.ashlar.cli.Action;
+import dev.ashlar.cli.ChoiceOption;
 import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.ClusterOptions;
+import dev.ashlar.cli.CompoundCommand;
+import dev.ashlar.cli.Description;
 import dev.ashlar.cli.Terminal;
-import dev.ashlar.cli.internal.Action;
-import dev.ashlar.cli.internal.ChoiceOption;
-import dev.ashlar.cli.internal.CompoundCommand;
-import dev.ashlar.cli.internal.Description;
-import dev.ashlar.cli.internal.TimeLimit;
-import dev.ashlar.cli.remote.Connection;
-import dev.ashlar.protocol.internal.Acknowledgement;
+import dev.ashlar.cli.TimeLimit;
+import dev.ashlar.protocol.internal.health.Acknowledgement;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -114,7 +114,7 @@ final class Completer {
   }
 
   private @Nullable Option optionWithValue(String flag) {
-    Option option = (command == null ? Connection.options() : command.options()).getOption(flag);
+    Option option = (command == null ? ClusterOptions.all() : command.options()).getOption(flag);
     if (option == null && flag.equals("--timeout")) {
       return TimeLimit.OPTION;
     }
@@ -122,7 +122,7 @@ final class Completer {
   }
 
   private void remember(Option option, String value) {
-    if (Connection.options().hasOption(option.getKey())) {
+    if (ClusterOptions.all().hasOption(option.getKey())) {
       connection.addAll(List.of("--" + option.getLongOpt(), value));
     }
   }
@@ -165,7 +165,7 @@ final class Completer {
   private List<Candidate> options() {
     Collection<Option> options =
         command == null
-            ? Connection.options().getOptions()
+            ? ClusterOptions.all().getOptions()
             : Description.of(command, operands).options();
     return Stream.concat(
             options.stream()

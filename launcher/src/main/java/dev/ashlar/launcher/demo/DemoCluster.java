@@ -2,7 +2,7 @@ package dev.ashlar.launcher.demo;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Terminal;
-import dev.ashlar.cli.internal.process.PidFile;
+import dev.ashlar.cli.process.PidFile;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.launcher.local.ClusterDirectory;
 import dev.ashlar.launcher.local.ClusterSettings;

@@ -1,13 +1,13 @@
 package dev.ashlar.launcher.demo;
 
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.ProgramInfo;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
-import dev.ashlar.cli.internal.process.ExitHook;
-import dev.ashlar.cli.internal.process.ProgramInfo;
+import dev.ashlar.cli.process.ExitHook;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import java.io.IOException;
 import java.nio.file.Files;

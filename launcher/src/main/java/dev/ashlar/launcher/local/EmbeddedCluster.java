@@ -6,7 +6,7 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.process.PidFile;
+import dev.ashlar.cli.process.PidFile;
 import dev.ashlar.host.server.ChunkServerCommand;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.host.server.MasterCommand;

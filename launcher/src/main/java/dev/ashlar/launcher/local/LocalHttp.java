@@ -2,8 +2,8 @@ package dev.ashlar.launcher.local;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.config.Addresses;
-import dev.ashlar.cli.internal.config.Setting;
+import dev.ashlar.cli.config.Addresses;
+import dev.ashlar.cli.config.Setting;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.monitor.cluster.MasterPoll;
 import dev.ashlar.protocol.security.Credentials;

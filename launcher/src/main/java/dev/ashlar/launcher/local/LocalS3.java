@@ -1,8 +1,8 @@
 package dev.ashlar.launcher.local;
 
 import dev.ashlar.cli.FailedException;
-import dev.ashlar.cli.internal.process.JavaCommand;
-import dev.ashlar.cli.internal.process.PidFile;
+import dev.ashlar.cli.process.JavaCommand;
+import dev.ashlar.cli.process.PidFile;
 import dev.ashlar.client.AccessKeys;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.linux.AtomicFile;

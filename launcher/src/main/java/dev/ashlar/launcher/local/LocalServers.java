@@ -1,9 +1,9 @@
 package dev.ashlar.launcher.local;
 
 import dev.ashlar.cli.Durations;
-import dev.ashlar.cli.internal.process.JavaCommand;
-import dev.ashlar.cli.internal.process.JavaCommand.Kind;
-import dev.ashlar.cli.remote.InsecureOption;
+import dev.ashlar.cli.gateway.InsecureOption;
+import dev.ashlar.cli.process.JavaCommand;
+import dev.ashlar.cli.process.JavaCommand.Kind;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;

@@ -1,7 +1,7 @@
 package dev.ashlar.launcher.local;
 
 import dev.ashlar.cli.FailedException;
-import dev.ashlar.cli.internal.process.PidFile;
+import dev.ashlar.cli.process.PidFile;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

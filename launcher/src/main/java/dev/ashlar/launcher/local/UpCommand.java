@@ -1,16 +1,16 @@
 package dev.ashlar.launcher.local;
 
+import dev.ashlar.cli.ClusterOptions;
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
-import dev.ashlar.cli.internal.config.Addresses;
-import dev.ashlar.cli.internal.config.Setting;
-import dev.ashlar.cli.remote.CredentialsOption;
-import dev.ashlar.cli.remote.InsecureOption;
+import dev.ashlar.cli.config.Addresses;
+import dev.ashlar.cli.config.Setting;
+import dev.ashlar.cli.gateway.InsecureOption;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.server.BusyWorkload;
 import dev.ashlar.host.server.HttpOption;
@@ -140,7 +140,7 @@ public final class UpCommand extends DescribedCommand {
         requireProtectedConsole(in, settings);
       }
       boolean becomesUsed = settings.each().used() && !settings.formed();
-      if (!settings.secure() && !in.text(CredentialsOption.NAME, "").isEmpty()) {
+      if (!settings.secure() && !in.text(ClusterOptions.CREDENTIALS, "").isEmpty()) {
         throw new UsageException("A local cluster creates its own credentials: use --secure");
       }
       cluster = new LocalCluster(directory, settings, in.terminal());

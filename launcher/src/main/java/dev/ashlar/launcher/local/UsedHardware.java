@@ -2,10 +2,10 @@ package dev.ashlar.launcher.local;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.fill.UsedData;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
-import dev.ashlar.volume.internal.used.UsedData;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -3,7 +3,7 @@ package dev.ashlar.launcher.local;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.ashlar.cli.FailedException;
-import dev.ashlar.cli.internal.process.PidFile;
+import dev.ashlar.cli.process.PidFile;
 import dev.ashlar.launcher.Main;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,7 +2,7 @@ package dev.ashlar.maintenance.site;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.SiteJob.Member;
 import dev.ashlar.volume.VolumeDiff;

@@ -4,7 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.LockOwner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.Closeable;
 import java.time.Duration;

@@ -2,8 +2,8 @@ package dev.ashlar.maintenance.site;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.access.VolumeFiles;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;

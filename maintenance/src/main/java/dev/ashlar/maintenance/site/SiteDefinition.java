@@ -2,7 +2,7 @@ package dev.ashlar.maintenance.site;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Retention;
+import dev.ashlar.protocol.internal.names.Retention;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;

@@ -2,7 +2,7 @@ package dev.ashlar.maintenance.site;
 
 import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.Invocation;
-import dev.ashlar.cli.command.JsonOutput;
+import dev.ashlar.cli.output.JsonOutput;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;

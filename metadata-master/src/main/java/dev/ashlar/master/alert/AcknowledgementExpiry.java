@@ -1,9 +1,9 @@
 package dev.ashlar.master.alert;
 
 import dev.ashlar.master.health.Problem;
-import dev.ashlar.protocol.internal.Acknowledgement;
+import dev.ashlar.protocol.internal.health.Acknowledgement;
 import dev.ashlar.protocol.internal.health.HealthCode;
-import dev.ashlar.protocol.message.HealthReason.Severity;
+import dev.ashlar.protocol.internal.health.HealthReason.Severity;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;

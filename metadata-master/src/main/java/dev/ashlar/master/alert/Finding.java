@@ -1,9 +1,9 @@
 package dev.ashlar.master.alert;
 
 import dev.ashlar.master.health.Problem;
-import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.event.Event;
 import dev.ashlar.protocol.internal.health.HealthCode;
-import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.internal.health.HealthReason;
 import java.util.Collection;
 
 /**

@@ -1,8 +1,8 @@
 package dev.ashlar.master.alert;
 
 import dev.ashlar.master.health.Problem;
-import dev.ashlar.protocol.internal.Event;
 import dev.ashlar.protocol.internal.bounded.BoundedMap;
+import dev.ashlar.protocol.internal.event.Event;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;

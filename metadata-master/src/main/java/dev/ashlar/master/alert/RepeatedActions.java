@@ -1,6 +1,6 @@
 package dev.ashlar.master.alert;
 
-import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.event.Event;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;

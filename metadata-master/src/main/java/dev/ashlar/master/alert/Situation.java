@@ -1,7 +1,7 @@
 package dev.ashlar.master.alert;
 
 import dev.ashlar.master.health.Problem;
-import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.event.Event;
 import dev.ashlar.protocol.internal.health.Cause;
 import java.util.HashMap;
 import java.util.List;

@@ -11,7 +11,7 @@ import dev.ashlar.master.state.table.LockTerm;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;

@@ -7,7 +7,7 @@ import dev.ashlar.master.state.table.DiskLedgerRow.KnownDrive;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.disk.Drive;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import java.time.Duration;
 import java.util.HashMap;

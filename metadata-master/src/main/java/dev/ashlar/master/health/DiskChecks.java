@@ -7,7 +7,7 @@ import dev.ashlar.master.placement.Slowness;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.Lifecycle.DiskMode;
 import dev.ashlar.protocol.DiskName;
-import dev.ashlar.protocol.internal.DiskCondition;
+import dev.ashlar.protocol.internal.disk.DiskCondition;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import java.util.List;

@@ -1,6 +1,6 @@
 package dev.ashlar.master.health;
 
-import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.event.Event;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.message.ClusterStatus.Server;
 import java.time.Instant;

@@ -1,7 +1,7 @@
 package dev.ashlar.master.health;
 
 import dev.ashlar.protocol.internal.health.HealthCode;
-import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.internal.health.HealthReason;
 
 /**
  * A finding of a health check. Clients see it as a {@link HealthReason}.

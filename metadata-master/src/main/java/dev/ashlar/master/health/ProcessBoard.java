@@ -1,7 +1,7 @@
 package dev.ashlar.master.health;
 
-import dev.ashlar.protocol.internal.ClientProcess;
 import dev.ashlar.protocol.internal.bounded.BoundedMap;
+import dev.ashlar.protocol.internal.process.ClientProcess;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorReply.ServerRelease;
 import java.util.Comparator;

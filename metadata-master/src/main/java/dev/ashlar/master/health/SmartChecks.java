@@ -3,7 +3,7 @@ package dev.ashlar.master.health;
 import dev.ashlar.master.state.table.SmartAcceptanceRow.Accepted;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Plural;
-import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.disk.Drive;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package dev.ashlar.master.health;
 
-import dev.ashlar.protocol.internal.SlowDisk;
+import dev.ashlar.protocol.internal.disk.SlowDisk;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import java.util.ArrayList;
 import java.util.Collection;

@@ -8,7 +8,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.AlertCommand;
 import dev.ashlar.master.state.AlertTables;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.event.Event;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -30,7 +30,7 @@ import dev.ashlar.master.query.SpaceQueries;
 import dev.ashlar.master.state.AlertTables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.internal.Acknowledgement;
+import dev.ashlar.protocol.internal.health.Acknowledgement;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReport;

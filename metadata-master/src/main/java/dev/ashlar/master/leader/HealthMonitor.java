@@ -8,7 +8,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.AlertCommand;
-import dev.ashlar.protocol.internal.Acknowledgement;
+import dev.ashlar.protocol.internal.health.Acknowledgement;
 import dev.ashlar.protocol.message.ClusterStatus;
 import java.time.Duration;
 import java.util.List;

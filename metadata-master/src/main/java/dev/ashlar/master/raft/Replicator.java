@@ -2,8 +2,8 @@ package dev.ashlar.master.raft;
 
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.SlowDisk;
 import dev.ashlar.protocol.internal.archive.LogBatch;
+import dev.ashlar.protocol.internal.disk.SlowDisk;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

@@ -5,7 +5,7 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.SnapshotIds;
-import dev.ashlar.protocol.internal.Acknowledgement;
+import dev.ashlar.protocol.internal.health.Acknowledgement;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;

@@ -1,8 +1,8 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.protocol.internal.Acknowledgement;
-import dev.ashlar.protocol.internal.Event;
-import dev.ashlar.protocol.internal.NotifyTarget;
+import dev.ashlar.protocol.internal.event.Event;
+import dev.ashlar.protocol.internal.health.Acknowledgement;
+import dev.ashlar.protocol.internal.notify.NotifyTarget;
 import dev.ashlar.protocol.message.Tag;
 import java.util.List;
 

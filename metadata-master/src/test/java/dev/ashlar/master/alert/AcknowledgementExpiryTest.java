@@ -3,7 +3,7 @@ package dev.ashlar.master.alert;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.master.health.Problem;
-import dev.ashlar.protocol.internal.Acknowledgement;
+import dev.ashlar.protocol.internal.health.Acknowledgement;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -19,12 +19,12 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
 import dev.ashlar.master.health.Problem;
-import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.event.Event;
 import dev.ashlar.protocol.internal.health.Bulletin;
 import dev.ashlar.protocol.internal.health.Cause;
 import dev.ashlar.protocol.internal.health.HealthCode;
-import dev.ashlar.protocol.message.HealthReason;
-import dev.ashlar.protocol.message.HealthReason.Severity;
+import dev.ashlar.protocol.internal.health.HealthReason;
+import dev.ashlar.protocol.internal.health.HealthReason.Severity;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -2,7 +2,7 @@ package dev.ashlar.master.health;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.event.Event;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.message.ClusterStatus.Server;
 import java.util.List;

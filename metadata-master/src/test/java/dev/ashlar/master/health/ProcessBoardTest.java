@@ -2,7 +2,7 @@ package dev.ashlar.master.health;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.protocol.internal.ClientProcess;
+import dev.ashlar.protocol.internal.process.ClientProcess;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.LongStream;

@@ -3,7 +3,7 @@ package dev.ashlar.master.health;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.protocol.internal.SlowDisk;
+import dev.ashlar.protocol.internal.disk.SlowDisk;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

@@ -2,8 +2,8 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.internal.DiskCondition;
-import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.disk.DiskCondition;
+import dev.ashlar.protocol.internal.disk.Drive;
 import dev.ashlar.protocol.message.MasterReply.Orders;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;

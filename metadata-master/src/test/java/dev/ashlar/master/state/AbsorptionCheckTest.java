@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.ashlar.master.health.AbsorptionCheck;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.Acknowledgement;
+import dev.ashlar.protocol.internal.health.Acknowledgement;
 import org.junit.jupiter.api.Test;
 
 final class AbsorptionCheckTest {

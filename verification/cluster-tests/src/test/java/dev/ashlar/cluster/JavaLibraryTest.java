@@ -29,7 +29,7 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.nio.AshlarFileSystemProvider;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.testing.Seed;
 import java.io.IOException;

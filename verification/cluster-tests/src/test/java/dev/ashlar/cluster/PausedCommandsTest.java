@@ -18,7 +18,7 @@ import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.internal.DirectoryRecall;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.internal.attachment.Attachments;
+import dev.ashlar.volume.attachment.Attachments;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

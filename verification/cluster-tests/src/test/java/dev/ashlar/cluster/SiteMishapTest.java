@@ -12,7 +12,7 @@ import dev.ashlar.maintenance.site.SitePromotion;
 import dev.ashlar.maintenance.site.SiteReplication;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.message.SiteJob;

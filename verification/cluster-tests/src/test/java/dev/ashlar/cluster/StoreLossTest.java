@@ -18,7 +18,7 @@ import dev.ashlar.volume.RawImages;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.LenientReader;
 import dev.ashlar.volume.engine.Salvage;
-import dev.ashlar.volume.internal.files.BaseNotice;
+import dev.ashlar.volume.files.BaseNotice;
 import dev.ashlar.volume.log.RangeSet.Range;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.replication.Trees;

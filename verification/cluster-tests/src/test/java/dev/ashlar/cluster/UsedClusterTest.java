@@ -3,6 +3,7 @@ package dev.ashlar.cluster;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.cli.fill.UsedData;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.OpenMode;
@@ -10,7 +11,6 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
-import dev.ashlar.volume.internal.used.UsedData;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

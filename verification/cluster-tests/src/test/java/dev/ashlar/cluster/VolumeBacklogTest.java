@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.internal.health.HealthReason;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.volume.VolumeReclaimer;

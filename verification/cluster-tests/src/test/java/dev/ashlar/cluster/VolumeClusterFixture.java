@@ -7,7 +7,7 @@ import dev.ashlar.testing.Seed;
 import dev.ashlar.volume.VolumeConnection;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.internal.attachment.Claim;
+import dev.ashlar.volume.attachment.Claim;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

@@ -14,7 +14,7 @@ import dev.ashlar.torture.Await;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.VolumeReclaimer;
-import dev.ashlar.volume.internal.attachment.Claim;
+import dev.ashlar.volume.attachment.Claim;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;

@@ -11,7 +11,7 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.internal.files.LogHead;
+import dev.ashlar.volume.files.LogHead;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,11 +1,11 @@
 package dev.ashlar.layering;
 
+import dev.ashlar.cli.Action;
 import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.ClusterOptions;
+import dev.ashlar.cli.CompoundCommand;
+import dev.ashlar.cli.Description;
 import dev.ashlar.cli.Program;
-import dev.ashlar.cli.internal.Action;
-import dev.ashlar.cli.internal.CompoundCommand;
-import dev.ashlar.cli.internal.Description;
-import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.launcher.Commands;
 import java.util.Comparator;
 import java.util.List;
@@ -154,7 +154,7 @@ final class CommandFiles {
 
   private static List<Option> ownOptions(Description description) {
     return description.options().stream()
-        .filter(option -> !Connection.options().hasOption(option.getKey()))
+        .filter(option -> !ClusterOptions.all().hasOption(option.getKey()))
         .sorted(Comparator.comparing(option -> flags(option).getLast().replace("-", "")))
         .toList();
   }

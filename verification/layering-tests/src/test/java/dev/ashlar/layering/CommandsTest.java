@@ -5,9 +5,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.cli.Action;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Program;
-import dev.ashlar.cli.internal.Action;
 import dev.ashlar.testing.SourceTree;
 import java.io.IOException;
 import java.nio.file.Files;

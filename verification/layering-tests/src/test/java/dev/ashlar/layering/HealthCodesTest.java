@@ -3,7 +3,7 @@ package dev.ashlar.layering;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.protocol.internal.health.HealthCode;
-import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.internal.health.HealthReason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,10 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.CompoundCommand;
+import dev.ashlar.cli.Description;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CompoundCommand;
-import dev.ashlar.cli.internal.Description;
 import dev.ashlar.testing.SourceTree;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
 package dev.ashlar.simulation;
 
-import dev.ashlar.cli.internal.process.ProcessSetup;
+import dev.ashlar.cli.process.ProcessSetup;
 
 /** Entry point of {@code ashlar simulate}. */
 public final class Main {

@@ -3,7 +3,7 @@ package dev.ashlar.simulation;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.internal.health.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
 import java.util.List;
 import java.util.stream.Stream;

@@ -1,10 +1,10 @@
 package dev.ashlar.simulation;
 
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import java.io.PrintStream;
 import java.util.EnumMap;
 import java.util.Locale;

@@ -1,15 +1,15 @@
 package dev.ashlar.simulation;
 
+import dev.ashlar.cli.fill.UsedData;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
-import dev.ashlar.volume.internal.used.UsedData;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;

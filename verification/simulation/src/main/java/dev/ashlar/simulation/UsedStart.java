@@ -1,5 +1,7 @@
 package dev.ashlar.simulation;
 
+import dev.ashlar.cli.fill.SpacePromise;
+import dev.ashlar.cli.fill.UsedData;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.protocol.AshlarException;
@@ -8,8 +10,6 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.simulation.ServerMachine.DiskSlot;
-import dev.ashlar.volume.internal.used.SpacePromise;
-import dev.ashlar.volume.internal.used.UsedData;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;

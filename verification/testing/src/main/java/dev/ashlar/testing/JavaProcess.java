@@ -11,8 +11,7 @@ import java.util.List;
 /** Runs classes of this build in a process of its own. */
 public final class JavaProcess {
   private static final Path REQUIRED_FLAGS =
-      SourceTree.ROOT.resolve(
-          "client/src/main/resources/dev/ashlar/cli/internal/process/required.flags");
+      SourceTree.ROOT.resolve("cli/src/main/resources/dev/ashlar/cli/process/required.flags");
 
   private JavaProcess() {}
 

@@ -2,8 +2,8 @@ package dev.ashlar.torture;
 
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.internal.health.HealthReason;
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.torture.faultfs.FaultFs;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package dev.ashlar.torture;
 
-import dev.ashlar.volume.internal.used.UsedData;
+import dev.ashlar.cli.fill.UsedData;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;

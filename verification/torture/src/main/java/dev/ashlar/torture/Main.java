@@ -1,6 +1,6 @@
 package dev.ashlar.torture;
 
-import dev.ashlar.cli.internal.process.ProcessSetup;
+import dev.ashlar.cli.process.ProcessSetup;
 import dev.ashlar.launcher.local.LocalServers;
 
 /** Entry point of {@code ashlar torture}. */

@@ -1,12 +1,12 @@
 package dev.ashlar.torture;
 
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.fill.UsedData;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.torture.faultfs.FaultFs;
-import dev.ashlar.volume.internal.used.UsedData;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;

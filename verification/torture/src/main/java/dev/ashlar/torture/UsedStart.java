@@ -1,11 +1,11 @@
 package dev.ashlar.torture;
 
+import dev.ashlar.cli.fill.SpacePromise;
+import dev.ashlar.cli.fill.UsedData;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.volume.internal.used.SpacePromise;
-import dev.ashlar.volume.internal.used.UsedData;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.List;

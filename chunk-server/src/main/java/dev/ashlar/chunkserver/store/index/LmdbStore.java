@@ -6,7 +6,7 @@ import dev.ashlar.lmdb.LmdbFile;
 import dev.ashlar.lmdb.LmdbTable;
 import dev.ashlar.lmdb.LmdbUpdate;
 import dev.ashlar.protocol.EnvironmentException;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

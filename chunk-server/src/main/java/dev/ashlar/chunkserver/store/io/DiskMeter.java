@@ -1,7 +1,7 @@
 package dev.ashlar.chunkserver.store.io;
 
 import dev.ashlar.protocol.BlockKey;
-import dev.ashlar.protocol.internal.DiskCondition;
+import dev.ashlar.protocol.internal.disk.DiskCondition;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashSet;

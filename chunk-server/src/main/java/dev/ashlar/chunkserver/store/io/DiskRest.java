@@ -1,6 +1,6 @@
 package dev.ashlar.chunkserver.store.io;
 
-import dev.ashlar.protocol.internal.DiskCondition;
+import dev.ashlar.protocol.internal.disk.DiskCondition;
 import java.time.Duration;
 
 /**

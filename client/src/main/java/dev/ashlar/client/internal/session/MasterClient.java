@@ -5,7 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.internal.RoutineActions;
+import dev.ashlar.protocol.access.RoutineActions;
 import dev.ashlar.protocol.internal.concurrent.Backoff;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.concurrent.Turns;

@@ -1,8 +1,8 @@
 package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.ClientProcess;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
+import dev.ashlar.protocol.internal.process.ClientProcess;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorRequest;
 import java.util.List;

@@ -1,8 +1,8 @@
 package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.CommandChannel;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommandChannel;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 

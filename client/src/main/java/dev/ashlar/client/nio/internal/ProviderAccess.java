@@ -3,7 +3,7 @@ package dev.ashlar.client.nio.internal;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.nio.file.Path;

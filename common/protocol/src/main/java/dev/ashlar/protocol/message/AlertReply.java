@@ -1,11 +1,11 @@
 package dev.ashlar.protocol.message;
 
-import dev.ashlar.protocol.internal.Acknowledgement;
-import dev.ashlar.protocol.internal.DeliveryFailure;
-import dev.ashlar.protocol.internal.Event;
-import dev.ashlar.protocol.internal.HistoryEntry;
-import dev.ashlar.protocol.internal.NotifyTarget;
+import dev.ashlar.protocol.internal.event.Event;
+import dev.ashlar.protocol.internal.event.HistoryEntry;
+import dev.ashlar.protocol.internal.health.Acknowledgement;
 import dev.ashlar.protocol.internal.health.Bulletin;
+import dev.ashlar.protocol.internal.notify.DeliveryFailure;
+import dev.ashlar.protocol.internal.notify.NotifyTarget;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

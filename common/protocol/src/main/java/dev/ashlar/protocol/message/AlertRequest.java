@@ -1,8 +1,8 @@
 package dev.ashlar.protocol.message;
 
-import dev.ashlar.protocol.internal.Acknowledgement;
-import dev.ashlar.protocol.internal.EventFilter;
-import dev.ashlar.protocol.internal.NotifyTarget;
+import dev.ashlar.protocol.internal.event.EventFilter;
+import dev.ashlar.protocol.internal.health.Acknowledgement;
+import dev.ashlar.protocol.internal.notify.NotifyTarget;
 import java.time.Duration;
 import java.util.List;
 

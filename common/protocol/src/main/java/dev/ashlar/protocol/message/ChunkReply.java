@@ -1,7 +1,6 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockLayout;
-import dev.ashlar.protocol.internal.RecoveryNotes;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

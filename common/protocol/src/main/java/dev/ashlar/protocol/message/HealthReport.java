@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.message;
 
-import dev.ashlar.protocol.message.HealthReason.Severity;
+import dev.ashlar.protocol.internal.health.HealthReason;
+import dev.ashlar.protocol.internal.health.HealthReason.Severity;
 import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -1,7 +1,6 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockKey;
-import dev.ashlar.protocol.internal.RecoveryNotes;
 
 /**
  * Requests about the {@link BackupManifest} and the recovery notes of one disk. They need no token,

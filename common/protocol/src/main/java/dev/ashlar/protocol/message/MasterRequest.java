@@ -1,8 +1,8 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockKey;
-import dev.ashlar.protocol.internal.DiskCondition;
-import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.disk.DiskCondition;
+import dev.ashlar.protocol.internal.disk.Drive;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -1,12 +1,12 @@
 package dev.ashlar.protocol.message;
 
-import dev.ashlar.protocol.internal.ClientProcess;
-import dev.ashlar.protocol.internal.DiskDetails;
 import dev.ashlar.protocol.internal.capacity.Absorption;
 import dev.ashlar.protocol.internal.capacity.CapacityForecast;
 import dev.ashlar.protocol.internal.capacity.HistoryPoint;
+import dev.ashlar.protocol.internal.disk.DiskDetails;
 import dev.ashlar.protocol.internal.health.Cause;
 import dev.ashlar.protocol.internal.health.PolicyMargin;
+import dev.ashlar.protocol.internal.process.ClientProcess;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

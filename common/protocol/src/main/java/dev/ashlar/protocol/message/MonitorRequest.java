@@ -1,8 +1,8 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.ClientProcess;
 import dev.ashlar.protocol.internal.capacity.HistoryPeriod;
+import dev.ashlar.protocol.internal.process.ClientProcess;
 import java.time.Duration;
 import java.util.List;
 

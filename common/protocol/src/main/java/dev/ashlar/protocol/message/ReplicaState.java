@@ -1,6 +1,6 @@
 package dev.ashlar.protocol.message;
 
-import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import java.util.Locale;
 

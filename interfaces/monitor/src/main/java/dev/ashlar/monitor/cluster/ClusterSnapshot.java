@@ -1,12 +1,12 @@
 package dev.ashlar.monitor.cluster;
 
-import dev.ashlar.cli.internal.Diagnoses;
-import dev.ashlar.cli.internal.DiskDetailsQuery;
-import dev.ashlar.cli.internal.ProcessesQuery;
+import dev.ashlar.cli.status.Diagnoses;
+import dev.ashlar.cli.status.DiskDetailsQuery;
+import dev.ashlar.cli.status.ProcessesQuery;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.DiskDetails;
+import dev.ashlar.protocol.internal.disk.DiskDetails;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;

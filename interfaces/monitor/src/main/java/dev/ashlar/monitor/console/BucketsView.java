@@ -4,7 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ObjectVersions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectCommand;

@@ -3,8 +3,8 @@ package dev.ashlar.monitor.console;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.cli.Json;
-import dev.ashlar.cli.internal.HistoryReport;
-import dev.ashlar.cli.internal.SpaceOutlook;
+import dev.ashlar.cli.status.HistoryReport;
+import dev.ashlar.cli.status.SpaceOutlook;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.monitor.cluster.ClusterReader;
 import dev.ashlar.monitor.cluster.QuotaUsage;

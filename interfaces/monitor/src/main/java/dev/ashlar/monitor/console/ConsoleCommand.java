@@ -1,13 +1,14 @@
 package dev.ashlar.monitor.console;
 
+import dev.ashlar.cli.ClusterOptions;
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.monitor.cluster.MasterPoll;
 import dev.ashlar.protocol.AshlarException;
@@ -47,7 +48,7 @@ public final class ConsoleCommand extends DescribedCommand {
 
   @Override
   public Options options() {
-    return Connection.options()
+    return ClusterOptions.all()
         .addOption(CommandOptions.value("master", "NAME", "use the console of this master"))
         .addOption(CommandOptions.flag("json", "print a JSON object"));
   }

@@ -1,13 +1,13 @@
 package dev.ashlar.monitor.console;
 
-import dev.ashlar.cli.internal.EventSearch;
-import dev.ashlar.cli.internal.PastTime;
+import dev.ashlar.cli.status.EventSearch;
+import dev.ashlar.cli.status.PastTime;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.monitor.http.Request;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.EventFilter;
-import dev.ashlar.protocol.internal.HistoryEntry;
+import dev.ashlar.protocol.internal.event.EventFilter;
+import dev.ashlar.protocol.internal.event.HistoryEntry;
 import java.time.DateTimeException;
 import java.time.Instant;
 import java.util.List;

@@ -1,6 +1,6 @@
 package dev.ashlar.monitor.console;
 
-import dev.ashlar.cli.internal.SpaceOutlook;
+import dev.ashlar.cli.status.SpaceOutlook;
 import dev.ashlar.monitor.cluster.ClusterReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;

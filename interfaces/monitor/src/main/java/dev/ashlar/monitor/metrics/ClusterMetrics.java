@@ -1,15 +1,15 @@
 package dev.ashlar.monitor.metrics;
 
-import dev.ashlar.cli.internal.HistoryReport;
+import dev.ashlar.cli.status.HistoryReport;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.monitor.cluster.ClusterReader;
 import dev.ashlar.monitor.cluster.ClusterSnapshot;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
-import dev.ashlar.protocol.internal.DiskDetails;
 import dev.ashlar.protocol.internal.capacity.CapacityForecast;
+import dev.ashlar.protocol.internal.disk.DiskDetails;
+import dev.ashlar.protocol.internal.health.HealthReason;
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.JobStatus;

@@ -1,7 +1,7 @@
 package dev.ashlar.monitor.metrics;
 
-import dev.ashlar.protocol.internal.DiskDetails;
-import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.disk.DiskDetails;
+import dev.ashlar.protocol.internal.disk.Drive;
 
 /**
  * Exports the latency and the errors of a disk, and the SMART data of its drives, as Prometheus

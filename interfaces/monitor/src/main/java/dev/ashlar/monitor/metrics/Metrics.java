@@ -1,7 +1,7 @@
 package dev.ashlar.monitor.metrics;
 
-import dev.ashlar.cli.internal.GatewayMonitor;
-import dev.ashlar.cli.internal.RequestCounts;
+import dev.ashlar.cli.gateway.GatewayMonitor;
+import dev.ashlar.cli.gateway.RequestCounts;
 import dev.ashlar.monitor.http.Response;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.instrumentation.jvm.JvmGarbageCollectorMetrics;

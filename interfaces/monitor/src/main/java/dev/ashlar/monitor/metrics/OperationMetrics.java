@@ -1,6 +1,6 @@
 package dev.ashlar.monitor.metrics;
 
-import dev.ashlar.cli.internal.RequestCounts;
+import dev.ashlar.cli.gateway.RequestCounts;
 import dev.ashlar.protocol.OperationObserver;
 import io.prometheus.metrics.core.datapoints.CounterDataPoint;
 import io.prometheus.metrics.core.datapoints.DistributionDataPoint;

@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.cli.internal.GatewayMonitor.MappedVolume;
-import dev.ashlar.cli.internal.RequestCounts;
+import dev.ashlar.cli.gateway.GatewayMonitor.MappedVolume;
+import dev.ashlar.cli.gateway.RequestCounts;
 import dev.ashlar.protocol.OperationObserver;
-import dev.ashlar.protocol.internal.DiskDetails;
-import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.disk.DiskDetails;
+import dev.ashlar.protocol.internal.disk.Drive;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.ArrayList;

@@ -1,28 +1,29 @@
 package dev.ashlar.mount.cli;
 
+import dev.ashlar.cli.ClusterOptions;
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
-import dev.ashlar.cli.internal.GatewayMonitor;
-import dev.ashlar.cli.internal.KnownMasters;
-import dev.ashlar.cli.internal.process.BackgroundProcess;
-import dev.ashlar.cli.internal.process.JavaCommand;
-import dev.ashlar.cli.internal.process.Logs;
-import dev.ashlar.cli.internal.process.ShutdownHook;
+import dev.ashlar.cli.gateway.GatewayMonitor;
+import dev.ashlar.cli.process.BackgroundProcess;
+import dev.ashlar.cli.process.JavaCommand;
+import dev.ashlar.cli.process.Logs;
+import dev.ashlar.cli.process.ShutdownHook;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.cli.remote.KnownMasters;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.mount.AshlarMount;
 import dev.ashlar.mount.linux.MountOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.concurrent.Retry;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -66,7 +67,7 @@ public final class MountCommand extends DescribedCommand {
   @Override
   public Options options() {
     return CommandOptions.add(
-        Connection.options().addOptions(http.options()),
+        ClusterOptions.all().addOptions(http.options()),
         CommandOptions.value("path", "REMOTE", "the directory to mount; default /"),
         CommandOptions.flag("read-only", "refuse changes"),
         CommandOptions.flag("allow-other", "admit other users, subject to file permissions"),
@@ -240,7 +241,7 @@ public final class MountCommand extends DescribedCommand {
     arguments.add(
         "--credentials=" + Objects.toString(CredentialsOption.directoryForServing(in), ""));
     for (Option option : in.line().getOptions()) {
-      if (!Set.of("log", CredentialsOption.NAME).contains(option.getLongOpt())) {
+      if (!Set.of("log", ClusterOptions.CREDENTIALS).contains(option.getLongOpt())) {
         arguments.add(
             "--" + option.getLongOpt() + (option.hasArg() ? "=" + option.getValue() : ""));
       }

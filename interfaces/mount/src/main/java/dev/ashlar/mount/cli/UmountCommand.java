@@ -1,10 +1,10 @@
 package dev.ashlar.mount.cli;
 
+import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.mount.AshlarMount;
 import dev.ashlar.mount.linux.KernelMount;
 import java.io.IOException;

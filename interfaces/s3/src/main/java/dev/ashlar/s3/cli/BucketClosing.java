@@ -5,7 +5,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
-import dev.ashlar.cli.transfer.Tasks;
+import dev.ashlar.cli.walk.Tasks;
 import dev.ashlar.client.AccessKeys;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;

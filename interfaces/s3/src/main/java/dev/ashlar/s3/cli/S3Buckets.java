@@ -2,12 +2,12 @@ package dev.ashlar.s3.cli;
 
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.command.JsonOutput;
+import dev.ashlar.cli.output.JsonOutput;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.s3.S3Names;
 import java.io.IOException;
 import java.util.List;

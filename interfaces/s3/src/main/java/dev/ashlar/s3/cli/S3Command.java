@@ -1,19 +1,19 @@
 package dev.ashlar.s3.cli;
 
+import dev.ashlar.cli.Action;
+import dev.ashlar.cli.CommandOptions;
+import dev.ashlar.cli.CompoundCommand;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.Action;
-import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.CompoundCommand;
-import dev.ashlar.cli.internal.GatewayMonitor;
-import dev.ashlar.cli.internal.KnownMasters;
-import dev.ashlar.cli.internal.process.GarbageLimit;
-import dev.ashlar.cli.internal.process.Logs;
-import dev.ashlar.cli.internal.process.ShutdownHook;
+import dev.ashlar.cli.gateway.GatewayMonitor;
+import dev.ashlar.cli.process.GarbageLimit;
+import dev.ashlar.cli.process.Logs;
+import dev.ashlar.cli.process.ShutdownHook;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.cli.remote.KnownMasters;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.http.HttpServer;
 import dev.ashlar.protocol.Policy;

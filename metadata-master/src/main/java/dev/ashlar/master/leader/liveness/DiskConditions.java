@@ -1,7 +1,7 @@
 package dev.ashlar.master.leader.liveness;
 
-import static dev.ashlar.protocol.internal.DiskCondition.FAST_FLOOR_MICROS;
-import static dev.ashlar.protocol.internal.DiskCondition.HARD_DISK_FLOOR_MICROS;
+import static dev.ashlar.protocol.internal.disk.DiskCondition.FAST_FLOOR_MICROS;
+import static dev.ashlar.protocol.internal.disk.DiskCondition.HARD_DISK_FLOOR_MICROS;
 
 import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.Placement;
@@ -9,7 +9,7 @@ import dev.ashlar.master.placement.Slowness;
 import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.Policies;
-import dev.ashlar.protocol.internal.DiskCondition;
+import dev.ashlar.protocol.internal.disk.DiskCondition;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import java.util.HashMap;

@@ -14,7 +14,7 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.DiskCondition;
+import dev.ashlar.protocol.internal.disk.DiskCondition;
 import dev.ashlar.protocol.message.FileSystemReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;

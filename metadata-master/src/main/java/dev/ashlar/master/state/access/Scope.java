@@ -2,8 +2,8 @@ package dev.ashlar.master.state.access;
 
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.KeptVolumeNames;
-import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
+import dev.ashlar.protocol.internal.names.VolumeFiles;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongSupplier;

@@ -18,7 +18,7 @@ import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
-import dev.ashlar.protocol.internal.OutgrownPolicies;
+import dev.ashlar.protocol.internal.names.OutgrownPolicies;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.ExtentCommand;

@@ -7,7 +7,7 @@ import dev.ashlar.master.state.table.Rows.DeletionRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.store.WriteTxn;
-import dev.ashlar.protocol.internal.Invariant;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;

@@ -1,6 +1,6 @@
 package dev.ashlar.master.state.table;
 
-import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.disk.Drive;
 import java.util.List;
 
 /** The acknowledged SMART warnings of a disk's drives. */

@@ -8,7 +8,7 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.transfer.Get;
 import dev.ashlar.cli.transfer.LocalDestination;
-import dev.ashlar.cli.transfer.Tasks;
+import dev.ashlar.cli.walk.Tasks;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;

@@ -2,7 +2,7 @@ package dev.ashlar.protocol.internal.concurrent;
 
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.job.ProgressMeter;
 import java.io.IOException;
 import java.time.Duration;

@@ -2,7 +2,7 @@ package dev.ashlar.protocol.internal.concurrent;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.errors.Calls;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;

@@ -1,6 +1,6 @@
 package dev.ashlar.protocol.internal.health;
 
-import dev.ashlar.protocol.message.HealthReason.Severity;
+import dev.ashlar.protocol.internal.health.HealthReason.Severity;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -1,7 +1,6 @@
 package dev.ashlar.protocol.internal.health;
 
-import dev.ashlar.protocol.message.HealthReason;
-import dev.ashlar.protocol.message.HealthReason.Severity;
+import dev.ashlar.protocol.internal.health.HealthReason.Severity;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;

@@ -1,6 +1,5 @@
 package dev.ashlar.protocol.internal.names;
 
-import dev.ashlar.protocol.internal.OutgrownPolicies;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectVersion;

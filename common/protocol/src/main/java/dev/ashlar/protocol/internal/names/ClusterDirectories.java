@@ -1,7 +1,6 @@
 package dev.ashlar.protocol.internal.names;
 
 import dev.ashlar.protocol.SnapshotIds;
-import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;

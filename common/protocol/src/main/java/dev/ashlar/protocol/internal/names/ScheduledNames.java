@@ -1,6 +1,5 @@
 package dev.ashlar.protocol.internal.names;
 
-import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.TreeCommand;
 import java.time.Instant;
 import java.time.ZoneOffset;

@@ -1,0 +1,181 @@
+package dev.ashlar.cli.fsck;
+
+import dev.ashlar.cli.fsck.VolumeLoss.LostChunks;
+import dev.ashlar.cli.fsck.VolumeLoss.StoreLoss;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.damage.LostPiece;
+import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.volume.AttachedVolume;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.Damage;
+import dev.ashlar.volume.engine.Salvage;
+import dev.ashlar.volume.files.LostExtents;
+import dev.ashlar.volume.files.StoreName;
+import dev.ashlar.volume.files.VolumeDirectory;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Translates the lost bytes that {@code fsck} finds in logs and stores into volume offsets. Not
+ * thread-safe.
+ */
+public final class VolumeLossLocator implements VolumeLoss.Locator {
+  private static final long COPY_MEMORY_BYTES = 16 << 20;
+  private static final String DATA =
+      "Its store has lost bytes, which 'ashlar repair' can heal. Do not delete the store's files";
+  private static final String ONE_INDEX_COPY =
+      "One copy of its index has lost chunks. This affects no data, and the cluster rewrites the"
+          + " index by itself";
+  private static final String BOTH_INDEX_COPIES =
+      "Both copies of its index have lost the same part. Do not delete the store's files: if the"
+          + " loss stays, export the volumes, remove them with --with-snapshots --discard, and import them";
+  private static final String WORKING_COPY =
+      "A working copy of its log has lost chunks, and the cluster removes that copy by itself";
+
+  /** The finder of the last call, which the next one is likely to need. */
+  private record Search(AshlarFileSystem fs, LostChunks chunks, LostExtents.Finder finder) {}
+
+  private @Nullable Search last;
+
+  private LostExtents.Finder finder(AshlarFileSystem fs, LostChunks chunks) {
+    Search search = last;
+    if (search == null || !search.fs.equals(fs) || !search.chunks.equals(chunks)) {
+      search = new Search(fs, chunks, new LostExtents.Finder(fs, chunks::of));
+      last = search;
+    }
+    return search.finder;
+  }
+
+  private Salvage.Report map(
+      AshlarFileSystem fs, String name, LostChunks chunks, Consumer<LostPiece> pieces)
+      throws AshlarException {
+    return volumes(fs).locateLoss(VolumeName.parse(name), finder(fs, chunks), pieces);
+  }
+
+  @Override
+  public void pieces(
+      AshlarFileSystem fs, String name, LostChunks lostChunks, Consumer<LostPiece> visitor)
+      throws AshlarException {
+    var _ = map(fs, name, lostChunks, visitor);
+  }
+
+  @Override
+  public List<String> history(AshlarFileSystem fs, String volume) throws AshlarException {
+    Volumes volumes = volumes(fs);
+    VolumeName name = VolumeName.parse(volume);
+    if (!volumes.names(volume).contains(name)) {
+      return List.of();
+    }
+    Stream<String> snapshots =
+        volumes.snapshotTimes(name).entrySet().stream()
+            .sorted(Map.Entry.<String, Instant>comparingByValue().reversed())
+            .map(snapshot -> volume + "@" + snapshot.getKey());
+    return Stream.concat(Stream.of(volume), snapshots).toList();
+  }
+
+  @Override
+  public GoodCopy open(AshlarFileSystem fs, String name) throws AshlarException {
+    AttachedVolume volume =
+        volumes(fs).attachReadOnly(VolumeName.parse(name), () -> COPY_MEMORY_BYTES);
+    return new GoodCopy() {
+      @Override
+      public long size() {
+        return volume.size();
+      }
+
+      @Override
+      public Optional<String> version() {
+        return Optional.of(name.replaceFirst("[^@]*", ""));
+      }
+
+      @Override
+      public void read(long offset, ByteBuffer target) throws AshlarException {
+        volume.read(offset, target);
+      }
+
+      @Override
+      public void close() throws AshlarException {
+        volume.close();
+      }
+    };
+  }
+
+  private static Volumes volumes(AshlarFileSystem fs) {
+    return new Volumes(fs, RealWorld.INSTANCE, "ashlar fsck", Duration.ZERO);
+  }
+
+  @Override
+  public VolumeLoss locate(AshlarFileSystem fs, String name, Set<Long> lostChunks) {
+    return locate(fs, name, LostChunks.whole(lostChunks));
+  }
+
+  @Override
+  public VolumeLoss locate(AshlarFileSystem fs, String name, LostChunks lostChunks) {
+    try {
+      Salvage.Report report = map(fs, name, lostChunks, _ -> {});
+      Damage damage = report.damage();
+      return new VolumeLoss(
+          name,
+          report.lost().stream().map(r -> new VolumeLoss.Range(r.start(), r.length())).toList(),
+          damage != null ? damage.describe() : report.lost().isEmpty() ? VolumeLoss.OBSOLETE : "");
+    } catch (AshlarException e) {
+      return new VolumeLoss(name, List.of(), String.valueOf(e.getMessage()));
+    }
+  }
+
+  @Override
+  public StoreLoss locateInStore(
+      AshlarFileSystem fs, String directory, String file, LostChunks lostChunks) {
+    StoreName name = StoreName.parse(file).filter(StoreName::isLinked).orElse(null);
+    if (name == null) {
+      return new StoreLoss(List.of(), WORKING_COPY);
+    }
+    try {
+      VolumeDirectory files =
+          new VolumeDirectory(fs, RealWorld.INSTANCE, fs.resolve(directory).attr().inode());
+      if (name.kind() == StoreName.Kind.DATA) {
+        return new StoreLoss(readers(files, name.store()), DATA);
+      }
+      List<LostExtents> copies = new ArrayList<>();
+      for (VolumeDirectory.Link link : files.links(name.volume(), name.store())) {
+        if (link.name().kind() == StoreName.Kind.INDEX) {
+          copies.add(finder(fs, lostChunks).in(link.file().inode()));
+        }
+      }
+      return !copies.isEmpty() && LostExtents.overlap(copies)
+          ? new StoreLoss(readers(files, name.store()), BOTH_INDEX_COPIES)
+          : new StoreLoss(List.of(), ONE_INDEX_COPY);
+    } catch (AshlarException e) {
+      return new StoreLoss(List.of(), String.valueOf(e.getMessage()));
+    }
+  }
+
+  /** The volumes that link a store, and their snapshots. */
+  private static List<String> readers(VolumeDirectory directory, long store)
+      throws AshlarException {
+    List<String> names = directory.entries("").stream().map(MasterReply.Entry::name).toList();
+    Set<String> members =
+        names.stream()
+            .flatMap(name -> StoreName.parse(name).stream())
+            .filter(name -> name.store() == store)
+            .map(StoreName::volume)
+            .collect(Collectors.toSet());
+    return names.stream()
+        .filter(name -> !VolumeFiles.isReserved(name) && members.contains(name.split("@", 2)[0]))
+        .toList();
+  }
+}

@@ -1,5 +1,0 @@
-/** The syntax of all configuration files: lines, values, paths and addresses. */
-@NullMarked
-package dev.ashlar.cli.internal.config;
-
-import org.jspecify.annotations.NullMarked;

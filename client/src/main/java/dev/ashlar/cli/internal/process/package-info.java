@@ -1,5 +1,0 @@
-/** Process infrastructure: JVM command lines, pid files, logging and shutdown. */
-@NullMarked
-package dev.ashlar.cli.internal.process;
-
-import org.jspecify.annotations.NullMarked;

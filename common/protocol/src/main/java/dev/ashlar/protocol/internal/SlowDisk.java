@@ -1,9 +1,0 @@
-package dev.ashlar.protocol.internal;
-
-/**
- * A master's report that the disk of its log is slow or hangs.
- *
- * @param directory the master's directory
- * @param syncMs about how long a sync takes
- */
-public record SlowDisk(String directory, long syncMs) {}

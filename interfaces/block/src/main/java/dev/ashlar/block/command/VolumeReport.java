@@ -1,0 +1,214 @@
+package dev.ashlar.block.command;
+
+import dev.ashlar.cli.ErrorReport;
+import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.Json;
+import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.snapshot.LockOptions;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.TreeReply.Protection;
+import dev.ashlar.volume.VolumeDetails;
+import dev.ashlar.volume.VolumeInfo;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Gatherers;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The output of {@code volume list} and {@code volume info}. */
+record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
+  /** A volume whose newest data is lost takes seconds to describe, so lookups overlap. */
+  private static final int CONCURRENT_LOOKUPS = 32;
+
+  private record Described(
+      VolumeName name, @Nullable VolumeInfo info, @Nullable AshlarException failure) {}
+
+  private Described describe(VolumeName name) {
+    try {
+      return new Described(name, volumes.info(name), null);
+    } catch (AshlarException e) {
+      return new Described(name, null, e);
+    }
+  }
+
+  private void warn(String volume, AshlarException fault) {
+    ErrorReport.print(
+        terminal, json, "ashlar volume: " + volume + ": " + fault.getMessage(), fault);
+  }
+
+  /** Returns the exit code. An unreadable volume is reported without hiding the others. */
+  int list(String prefix) throws AshlarException {
+    int exit = ExitCode.GOOD;
+    Map<VolumeName, Protection> protections = volumes.protections();
+    List<VolumeInfo> all = new ArrayList<>();
+    List<Described> described =
+        Stream.concat(
+                volumes.names(prefix).stream().filter(name -> !name.isSnapshot()),
+                protections.keySet().stream().map(VolumeName::withoutSnapshot))
+            .filter(name -> name.volume().startsWith(prefix))
+            .distinct()
+            .gather(Gatherers.mapConcurrent(CONCURRENT_LOOKUPS, this::describe))
+            .toList();
+    for (Described volume : described) {
+      AshlarException failure = volume.failure();
+      if (volume.info() != null) {
+        all.add(volume.info());
+      } else if (failure != null && failure.code() != ErrorCode.NOT_FOUND) {
+        warn(volume.name().toString(), failure);
+        exit = ExitCode.FAILED;
+      }
+    }
+    for (VolumeInfo info : all) {
+      if (info.damage() != null) {
+        warn(info.name(), new AshlarException(ErrorCode.CORRUPT, info.damage()));
+      }
+    }
+    if (json) {
+      terminal
+          .out()
+          .println(
+              Json.pretty(all.stream().map(info -> toJson(info, Set.of(), protections)).toList()));
+      return exit;
+    }
+    int width =
+        all.stream().mapToInt(info -> info.name().length()).reduce("NAME".length(), Math::max);
+    int countWidth =
+        all.stream()
+            .mapToInt(info -> snapshotCount(info, protections).length())
+            .reduce("SNAPSHOTS".length(), Math::max);
+    String row = "%-" + width + "s  %9s  %9s  %9s  %-10s  %" + countWidth + "s  %s%n";
+    terminal
+        .out()
+        .printf(row, "NAME", "SIZE", "USED", "STORED", "POLICY", "SNAPSHOTS", "SERVED BY");
+    for (VolumeInfo info : all) {
+      terminal
+          .out()
+          .printf(
+              row,
+              info.name(),
+              Sizes.human(info.sizeBytes()),
+              Sizes.human(info.usedBytes()),
+              Sizes.human(info.storedBytes()),
+              info.policy(),
+              snapshotCount(info, protections),
+              orDash(info.servedBy()));
+    }
+    return exit;
+  }
+
+  private static String snapshotCount(VolumeInfo info, Map<VolumeName, Protection> protections) {
+    long locked =
+        info.snapshots().stream()
+            .map(snapshot -> protections.get(new VolumeName(info.name(), snapshot.name())))
+            .filter(protection -> LockOptions.lockedUntil(protection) != null)
+            .count();
+    return info.snapshots().size() + (locked == 0 ? "" : " (" + locked + " locked)");
+  }
+
+  /** Each snapshot also gets its lock and its holders. */
+  private static Object toJson(
+      VolumeInfo info, Set<String> estimated, Map<VolumeName, Protection> protections) {
+    Map<String, @Nullable Object> fields = Json.fields(info);
+    fields.put(
+        "snapshots",
+        info.snapshots().stream()
+            .map(snapshot ->
+                with(
+                    toJson(snapshot, estimated),
+                    protections.get(new VolumeName(info.name(), snapshot.name()))))
+            .toList());
+    return fields;
+  }
+
+  private static Map<String, @Nullable Object> toJson(
+      VolumeInfo.Snapshot snapshot, Set<String> estimated) {
+    Map<String, @Nullable Object> fields = Json.fields(snapshot);
+    fields.put("freesBytesEstimated", estimated.contains(snapshot.name()));
+    return fields;
+  }
+
+  private static Object with(
+      Map<String, @Nullable Object> fields, @Nullable Protection protection) {
+    fields.put("lockedUntil", LockOptions.lockedUntil(protection));
+    fields.put("holders", LockOptions.holders(protection));
+    return fields;
+  }
+
+  void info(VolumeName name) throws AshlarException {
+    VolumeDetails details = volumes.details(name);
+    VolumeInfo info = details.info();
+    Map<VolumeName, Protection> protections = volumes.protections();
+    if (json) {
+      terminal
+          .out()
+          .println(
+              Json.pretty(
+                  name.isSnapshot()
+                      ? with(Json.fields(info), protections.get(name))
+                      : toJson(info, details.estimated(), protections)));
+      return;
+    }
+    line("Name:", info.name());
+    line("Size:", Sizes.human(info.sizeBytes()) + " (" + info.sizeBytes() + " bytes)");
+    line("Used:", Sizes.human(info.usedBytes()));
+    line("Stored:", Sizes.human(info.storedBytes()) + " before encoding");
+    line("Policy:", info.policy());
+    line(name.isSnapshot() ? "Created:" : "Modified:", info.modified());
+    if (protections.containsKey(name)) {
+      line("Protection:", LockOptions.describe(protections.get(name)));
+    }
+    if (info.damage() != null) {
+      line("Damage:", terminal.printable(info.damage()));
+    }
+    line("Clients:", Integer.toString(info.clients().size()));
+    info.clients().forEach(client -> line("", terminal.printable(describe(client))));
+    if (!name.isSnapshot()) {
+      line("Origin:", orDash(info.origin()));
+      if (info.manager() != null) {
+        line("Manager:", terminal.printable(info.manager()));
+      }
+      line("Served by:", orDash(info.servedBy()));
+      line("Snapshots:", Integer.toString(info.snapshots().size()));
+      for (VolumeInfo.Snapshot snapshot : info.snapshots()) {
+        VolumeName full = new VolumeName(name.volume(), snapshot.name());
+        line(
+            "",
+            snapshot.created()
+                + "  "
+                + terminal.printable(full.toString())
+                + (snapshot.freesBytes() == null
+                    ? ""
+                    : "  (removing it frees "
+                        + (details.estimated().contains(snapshot.name()) ? "an estimated " : "")
+                        + Sizes.human(snapshot.freesBytes())
+                        + ")")
+                + ("  " + LockOptions.describe(protections.get(full))).stripTrailing());
+      }
+    }
+  }
+
+  private static String describe(VolumeInfo.Client client) {
+    return client.address() == null
+        ? "clients of " + client.gateway()
+        : "%s  %s%s through %s"
+            .formatted(
+                client.connected(),
+                client.address(),
+                client.readOnly() ? ", read-only," : "",
+                client.gateway());
+  }
+
+  private void line(String label, String value) {
+    terminal.out().printf("%-11s %s%n", label, value);
+  }
+
+  private String orDash(@Nullable String text) {
+    return text == null ? "-" : terminal.printable(text);
+  }
+}

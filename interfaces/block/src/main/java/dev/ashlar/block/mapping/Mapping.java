@@ -1,0 +1,354 @@
+package dev.ashlar.block.mapping;
+
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.process.PidFile;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.linux.AtomicFile;
+import dev.ashlar.linux.BootId;
+import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.linux.ProcFs;
+import dev.ashlar.mount.block.LocalDevice;
+import dev.ashlar.mount.linux.KernelMount;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.concurrent.Deadline;
+import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.volume.VolumeHost;
+import dev.ashlar.volume.VolumeIdentity;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.attachment.Claim;
+import java.io.IOException;
+import java.io.Reader;
+import java.io.StringWriter;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Properties;
+import java.util.UUID;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The record of a mapped volume: a directory that outlives the mapping's processes.
+ *
+ * @param clusterId empty if a release before 0.6.0 has made the mapping
+ * @param identity of the volume when it was mapped; see {@link VolumeIdentity}
+ * @param label of the block device. It is unique, because the device of an earlier mapping may
+ *     still be held open
+ */
+record Mapping(
+    Path directory,
+    String cluster,
+    String clusterId,
+    String volume,
+    Access access,
+    String identity,
+    String label,
+    LocalDevice.Driver driver,
+    MappingSet set) {
+  private static final Logger LOG = LoggerFactory.getLogger(Mapping.class);
+  private static final String ROOT_VARIABLE = "ASHLAR_MAPPINGS";
+  private static final String DEFAULT_ROOT = "/run/ashlar-mappings";
+  private static final String FILE = "mapping.properties";
+  private static final String PROBLEM_FILE = "problem";
+  private static final String REQUESTS_FILE = "requests";
+  private static final String RECALLABLE_FILE = "recallable";
+  private static final Duration DETACH_TIMEOUT = Duration.ofSeconds(5);
+
+  /**
+   * See {@link VolumeHost#connectMapping}.
+   *
+   * @param claim the number of a movable mapping's {@link Claim}, otherwise 0
+   */
+  record Access(boolean readOnly, boolean shared, long attachment, long claim) {
+    /** How other hosts recognise a mapping that admits others in the list of clients. */
+    String clientSuffix() {
+      return shared ? " (shared)" : claim != 0 ? " (movable)" : "";
+    }
+  }
+
+  /**
+   * Why a device does not work although its processes run.
+   *
+   * @param state as {@code volume mapped} shows it
+   */
+  record Problem(String state, String text) {}
+
+  static Path root(Terminal terminal) {
+    return Path.of(Objects.requireNonNullElse(terminal.variable(ROOT_VARIABLE), DEFAULT_ROOT))
+        .toAbsolutePath()
+        .normalize();
+  }
+
+  /**
+   * The same key leads to the same directory, but only on this machine: its name distinguishes this
+   * host's gateways from those of others. It is short enough to hold a Unix socket.
+   */
+  static Path directory(Path root, List<String> key) throws IOException {
+    String text = String.join("\n", BootId.readLine(), root.toString(), String.join("\n", key));
+    long hash =
+        UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.UTF_8)).getLeastSignificantBits();
+    return root.resolve("ashlar-" + Long.toHexString(hash));
+  }
+
+  static List<Mapping> all(Path root) throws IOException {
+    List<Mapping> all = new ArrayList<>();
+    if (Files.isDirectory(root)) {
+      try (Stream<Path> entries = Files.list(root)) {
+        for (Path directory : entries.filter(Files::isDirectory).toList()) {
+          load(directory).ifPresent(all::add);
+        }
+      }
+    }
+    all.sort(Comparator.comparing(Mapping::volume));
+    return all;
+  }
+
+  static Optional<Mapping> load(Path directory) throws IOException {
+    Properties saved = new Properties();
+    try (Reader reader = Files.newBufferedReader(directory.resolve(FILE))) {
+      saved.load(reader);
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+    String name = directory.getFileName().toString();
+    return Optional.of(
+        new Mapping(
+            directory,
+            saved.getProperty("cluster", ""),
+            saved.getProperty("clusterId", ""),
+            saved.getProperty("volume", ""),
+            new Access(
+                Boolean.parseBoolean(saved.getProperty("readOnly")),
+                Boolean.parseBoolean(saved.getProperty("shared")),
+                Long.parseLong(saved.getProperty("attachment", "0")),
+                Long.parseLong(saved.getProperty("claim", "0"))),
+            saved.getProperty("identity", ""),
+            saved.getProperty("label", name),
+            // Of a record without a driver, only an NBD device can be resumed.
+            LocalDevice.Driver.valueOf(saved.getProperty("driver", "NBD")),
+            new MappingSet(directory.resolveSibling(saved.getProperty("group", name)))));
+  }
+
+  void save() throws IOException {
+    set.create();
+    Files.createDirectories(directory);
+    Files.createDirectories(
+        mountPoint(),
+        PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+    Properties saved = new Properties();
+    saved.setProperty("cluster", cluster);
+    saved.setProperty("volume", volume);
+    saved.setProperty("readOnly", String.valueOf(access.readOnly));
+    saved.setProperty("shared", String.valueOf(access.shared));
+    saved.setProperty("attachment", String.valueOf(access.attachment));
+    saved.setProperty("claim", String.valueOf(access.claim));
+    saved.setProperty("clusterId", clusterId);
+    saved.setProperty("identity", identity);
+    saved.setProperty("label", label);
+    saved.setProperty("driver", driver.name());
+    saved.setProperty("group", set.name());
+    StringWriter text = new StringWriter();
+    saved.store(text, null);
+    AtomicFile.replace(directory.resolve(FILE), text.toString().getBytes(StandardCharsets.UTF_8));
+  }
+
+  /** False once the record has been removed or replaced. */
+  boolean isCurrent() throws IOException {
+    return load(directory).equals(Optional.of(this));
+  }
+
+  boolean hasOwnProcesses() {
+    return set.directory().equals(directory);
+  }
+
+  /** Whether the device may go on, which includes that the kernel's cache is still valid. */
+  boolean continues(AshlarFileSystem fs) throws AshlarException {
+    return Calls.orElse(
+        () -> {
+          if (access.attachment != 0) {
+            var _ = fs.getattr(access.attachment);
+          }
+          String current = VolumeIdentity.of(fs, VolumeName.parse(volume), !access.readOnly);
+          if (access.claim != 0) {
+            return VolumeIdentity.continuesMovable(identity, current) && !claim(fs).isSuperseded();
+          }
+          return access.shared
+              ? VolumeIdentity.continuesShared(identity, current)
+              : VolumeIdentity.continues(identity, current, set.gatewaySocket());
+        },
+        false,
+        ErrorCode.NOT_FOUND);
+  }
+
+  Claim claim(AshlarFileSystem fs) {
+    return new Claim(fs, inode(), access.claim);
+  }
+
+  /** The log that was mapped. Its name may now belong to another. */
+  long inode() {
+    return Long.parseLong(identity.split("/", 2)[0]);
+  }
+
+  /** Whether the mapping was made with one of these masters. Others may have changed since. */
+  boolean hasMaster(List<String> masters) {
+    return Stream.of(cluster.split(",", -1)).anyMatch(masters::contains);
+  }
+
+  Optional<Problem> problem() {
+    String[] lines = ProcFs.read(directory.resolve(PROBLEM_FILE)).split("\n", 2);
+    return lines.length < 2 ? Optional.empty() : Optional.of(new Problem(lines[0], lines[1]));
+  }
+
+  /** Does nothing if the mapping has been removed. */
+  void report(@Nullable Problem problem) {
+    try {
+      if (problem == null) {
+        Files.deleteIfExists(directory.resolve(PROBLEM_FILE));
+      } else if (!problem().equals(Optional.of(problem)) && isCurrent()) {
+        Files.writeString(directory.resolve(PROBLEM_FILE), problem.state + "\n" + problem.text);
+      }
+    } catch (IOException e) {
+      LOG.debug("Cannot record the state of {}: {}", volume, e.getMessage());
+    }
+  }
+
+  /** The last {@link #saveRequests}, or an empty text. */
+  String savedRequests() {
+    return ProcFs.read(directory.resolve(REQUESTS_FILE));
+  }
+
+  /** Records counts for {@link MappingMetrics}. Does nothing if the mapping has been removed. */
+  void saveRequests(String counts) {
+    try {
+      if (isCurrent()) {
+        AtomicFile.replace(
+            directory.resolve(REQUESTS_FILE), counts.getBytes(StandardCharsets.UTF_8));
+      }
+    } catch (IOException e) {
+      LOG.debug("Cannot record the requests of {}: {}", volume, e.getMessage());
+    }
+  }
+
+  Optional<LocalDevice> device() {
+    return LocalDevice.find(label);
+  }
+
+  /** The users' links lead through this one, so that none leads to a device that was reused. */
+  Path deviceLink() {
+    return directory.resolve("device");
+  }
+
+  /** The kernel releases the device when its last user has closed it. */
+  void detach(LocalDevice device) throws IOException {
+    Files.deleteIfExists(deviceLink());
+    device.detach();
+  }
+
+  /** Mappings of releases before 0.7.0 are never recallable, because they may be Kubernetes'. */
+  void setRecallable(boolean recallable) throws IOException {
+    if (recallable) {
+      Files.write(directory.resolve(RECALLABLE_FILE), new byte[0]);
+    } else {
+      Files.deleteIfExists(directory.resolve(RECALLABLE_FILE));
+    }
+  }
+
+  /**
+   * Detaches the device of a recallable mapping unless anything uses it, and returns whether it
+   * has. The supervisor then removes the rest. Needs the lock.
+   */
+  boolean detachIfUnused() throws IOException {
+    LocalDevice device = device().orElse(null);
+    if (device == null
+        || !Files.exists(directory.resolve(RECALLABLE_FILE))
+        || device.usage().isPresent()) {
+      return false;
+    }
+    boolean linked = Files.deleteIfExists(deviceLink());
+    try {
+      return device.detachIfClosed(label);
+    } finally {
+      if (linked && device().isPresent()) {
+        Files.createSymbolicLink(deviceLink(), device.path());
+      }
+    }
+  }
+
+  /** Only such a device outlives its supervisor. */
+  boolean hasNbdDevice() {
+    return device().filter(found -> found.driver() == LocalDevice.Driver.NBD).isPresent();
+  }
+
+  Path mountPoint() {
+    return directory.resolve("private", "fuse");
+  }
+
+  /**
+   * Names the mapping set's supervisor while that serves this mapping. Release 0.4.0 must not kill
+   * a shared one.
+   */
+  PidFile supervisor() {
+    return hasOwnProcesses() ? set.supervisor() : new PidFile(directory.resolve("served.pid"));
+  }
+
+  /**
+   * Removes the device, the record and, after the mapping set's last mapping, its processes; or as
+   * much of them as is left. Needs the lock.
+   */
+  void remove(boolean force) throws IOException, InterruptedException {
+    if (force) {
+      stopServing(); // fails I/O that would keep a loop device from detaching
+    }
+    Optional<LocalDevice> device = device();
+    if (device.isPresent()) {
+      detach(device.get());
+      if (!Deadline.await(DETACH_TIMEOUT, () -> device().isEmpty()) && !force) {
+        throw MapAction.inUse(
+            device.get().path()
+                + " is still open, perhaps in a container; it will be released when it is closed");
+      }
+    }
+    stopServing();
+    Optional<KernelMount> mount = KernelMount.at(mountPoint());
+    if (mount.isPresent()) {
+      mount.get().unmount(true);
+    }
+    if (hasOwnProcesses()) {
+      set.stop();
+      LocalFiles.delete(directory);
+      return;
+    }
+    try (MappingLock _ = MappingLock.of(set.directory())) {
+      if (set.mappings().stream().allMatch(this::equals)) {
+        set.stop();
+        LocalFiles.delete(set.directory());
+      }
+      LocalFiles.delete(directory);
+    }
+  }
+
+  private void stopServing() throws IOException, InterruptedException {
+    if (hasOwnProcesses()) {
+      MappingSet.stop(supervisor(), Duration.ZERO);
+    } else if (supervisor().process().isPresent()) {
+      try {
+        set.send(MappingSet.Request.STOP, this);
+      } catch (IOException e) {
+        if (!Deadline.await(DETACH_TIMEOUT, () -> supervisor().process().isEmpty())) {
+          throw e;
+        }
+      }
+    }
+  }
+}

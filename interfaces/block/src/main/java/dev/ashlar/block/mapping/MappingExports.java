@@ -1,0 +1,188 @@
+package dev.ashlar.block.mapping;
+
+import dev.ashlar.block.nbd.Exports;
+import dev.ashlar.cli.Description;
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Program;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.OperationObserver;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.concurrent.Deadline;
+import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.text.ShellWords;
+import dev.ashlar.volume.VolumeConnection;
+import dev.ashlar.volume.VolumeHost;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.idle.ChangeFeed;
+import java.io.IOException;
+import java.net.SocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/** Exports the mappings of a set by their labels. */
+final class MappingExports implements Exports {
+  private static final Duration EARLIER_CONNECTION_TIMEOUT = Duration.ofMinutes(1);
+
+  private final MappingSet set;
+  private final AshlarFileSystem fs;
+  private final Volumes volumes;
+  private final VolumeHost host;
+  private final ChangeFeed changes;
+
+  /** The directories of the mappings that have a connection. */
+  private final Set<Path> connected = ConcurrentHashMap.newKeySet();
+
+  /** By the name of each connected export. */
+  private final Map<String, OperationObserver> observers = new ConcurrentHashMap<>();
+
+  MappingExports(MappingSet set, AshlarFileSystem fs, Volumes volumes, VolumeHost host) {
+    this.volumes = volumes;
+    this.set = set;
+    this.fs = fs;
+    this.host = host;
+    changes =
+        new ChangeFeed(
+            fs, RealWorld.INSTANCE, () -> fs.resolve(VolumeFiles.DIRECTORY).attr().inode());
+  }
+
+  /** The volume's name is for the log. */
+  static String name(Mapping mapping) {
+    return mapping.volume() + "/" + mapping.label();
+  }
+
+  /** Receives the requests of an export that has just been opened. */
+  OperationObserver observer(String name) {
+    return observers.getOrDefault(name, (_, _, _, _) -> {});
+  }
+
+  @Override
+  public List<String> names() {
+    return List.of();
+  }
+
+  @Override
+  public Description describe(String name) throws AshlarException {
+    throw new AshlarException(ErrorCode.NOT_FOUND, "This gateway serves only mapped volumes");
+  }
+
+  @Override
+  public Use open(String name, boolean readOnly) throws AshlarException {
+    return open(name, readOnly, "a mapping");
+  }
+
+  /** Fails with PERMISSION only if the mapping must never continue. */
+  @Override
+  public Use open(String name, boolean readOnly, String client) throws AshlarException {
+    try {
+      Optional<Mapping> mapping = set.find(name.substring(name.indexOf('/') + 1));
+      Use use = mapping.isPresent() ? open(mapping.get(), client) : null;
+      if (use != null) {
+        return use;
+      }
+    } catch (IOException | InterruptedException e) {
+      throw new AshlarException(ErrorCode.UNAVAILABLE, Program.explain(e), e);
+    }
+    throw new AshlarException(
+        ErrorCode.PERMISSION,
+        "The volume was taken by another host, detached by force, replaced or removed; unmap it here");
+  }
+
+  /**
+   * Waits for the requests of the previous connection. A write among them could otherwise be
+   * applied after its repetition and its successors.
+   */
+  private @Nullable Use open(Mapping mapping, String client)
+      throws IOException, InterruptedException {
+    if (!Deadline.await(EARLIER_CONNECTION_TIMEOUT, () -> connected.add(mapping.directory()))) {
+      throw new FailedException(
+          "Earlier requests to "
+              + mapping.volume()
+              + " are still waiting for the cluster; try again");
+    }
+    VolumeConnection connection = null;
+    Use use = null;
+    try {
+      connection = mapping.continues(fs) ? connect(mapping, client) : null;
+      if (connection != null
+          && mapping.continues(fs)) { // from now on, the gateway notices a detach
+        VolumeConnection opened = connection;
+        MappingMonitor monitor = new MappingMonitor(mapping, fs, volumes, opened.device(), changes);
+        observers.put(name(mapping), monitor.observer());
+        use =
+            new Use(
+                opened.device(),
+                () -> {
+                  observers.remove(name(mapping));
+                  monitor.close();
+                  release(mapping, opened);
+                },
+                opened.revoked(),
+                opened::beforeChange);
+      }
+      return use;
+    } finally {
+      if (use == null) {
+        release(mapping, connection);
+      }
+    }
+  }
+
+  private VolumeConnection connect(Mapping mapping, String client) throws IOException {
+    VolumeName volume = VolumeName.parse(mapping.volume());
+    Mapping.Access access = mapping.access();
+    if (access.readOnly()) {
+      return host.connect(volume, true, client);
+    }
+    try {
+      String described = client + access.clientSuffix();
+      return access.claim() != 0
+          ? host.connectMovable(volume, access.claim(), access.attachment(), described)
+          : host.connectMapping(volume, access.shared(), access.attachment(), described);
+    } catch (AshlarException e) {
+      throw switch (e.code()) {
+        case DATA_LOST ->
+            new FailedException(
+                "Volume "
+                    + volume
+                    + " has lost recent writes. Bring back the failed disks, run "
+                    + ShellWords.command("ashlar volume salvage %s", volume)
+                    + ", or map an earlier state with --read-only",
+                e);
+        case TOO_LARGE ->
+            new FailedException(
+                "This host has too many mapped volumes: unmap one, or add --log with a new file to start further processes",
+                e);
+        default -> e;
+      };
+    }
+  }
+
+  private void release(Mapping mapping, @Nullable VolumeConnection connection) {
+    try {
+      if (connection != null) {
+        connection.close();
+      }
+    } finally {
+      connected.remove(mapping.directory());
+    }
+  }
+
+  @Override
+  public void listening(SocketAddress address) {
+    host.listening(address);
+  }
+
+  @Override
+  public long memoryBytes() {
+    return MappingProcesses.GATEWAY_MEMORY_BYTES;
+  }
+}

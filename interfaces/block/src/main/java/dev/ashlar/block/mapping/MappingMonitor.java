@@ -1,0 +1,231 @@
+package dev.ashlar.block.mapping;
+
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.gateway.RequestCounts;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Snapshots;
+import dev.ashlar.mount.block.LocalDevice;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.OperationObserver;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.concurrent.Deadline;
+import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.replication.internal.DirectoryRecall;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.Recall;
+import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.idle.ChangeFeed;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Accompanies a mapping while it is connected to its gateway: holds its snapshot, enlarges its
+ * device, answers a {@link Recall}, and records its problems for {@code volume mapped} and its
+ * requests for {@code volume metrics}.
+ */
+final class MappingMonitor implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(MappingMonitor.class);
+  private static final Duration INTERVAL = Duration.ofSeconds(1);
+
+  /** A wait that counts as a hang. It is shorter than a lease, which a hold needs. */
+  private static final Duration PATIENCE = Duration.ofSeconds(10);
+
+  /** Only a request that was answered in time proves that a snapshot's hold has not expired. */
+  private static final Duration HOLD_CHECK_INTERVAL = PATIENCE.dividedBy(2);
+
+  private final Mapping mapping;
+  private final VolumeName name;
+  private final AshlarFileSystem fs;
+  private final Volumes volumes;
+  private final BlockDevice volume;
+  private final ChangeFeed.Subscription changes;
+
+  /** The live directory if the volume is part of its snapshot, otherwise 0. */
+  private final long frozenDirectory;
+
+  private final Deadline holdCheck = new Deadline(RealWorld.INSTANCE, HOLD_CHECK_INTERVAL);
+  private final World.Signal closing = RealWorld.INSTANCE.signal();
+  private Snapshots.Hold hold = () -> {};
+  private boolean closed;
+  private final RequestCounts requests = new RequestCounts();
+  private String savedRequests = "";
+  private volatile Deadline holdExpiry = patience();
+  private Deadline hang = patience();
+  private @Nullable LocalDevice device;
+  private OptionalLong completedWhileWaiting = OptionalLong.empty();
+  private long size;
+  private Optional<String> answeredRecall;
+
+  MappingMonitor(
+      Mapping mapping, AshlarFileSystem fs, Volumes volumes, BlockDevice volume, ChangeFeed feed)
+      throws AshlarException {
+    this.mapping = mapping;
+    this.fs = fs;
+    this.volumes = volumes;
+    this.volume = volume;
+    name = VolumeName.parse(mapping.volume());
+    long inode = mapping.inode();
+    frozenDirectory =
+        SnapshotIds.isFrozen(inode) ? DirectoryRecall.directoryOf(fs, name.snapshot(), inode) : 0;
+    changes =
+        feed.subscribe(change ->
+            change.inode() == inode || (frozenDirectory != 0 && change.inode() == frozenDirectory));
+    requests.addAll(mapping.savedRequests()); // those of earlier connections
+    answeredRecall = latestRecall();
+    renewHold();
+    mapping.report(null);
+    RealWorld.INSTANCE.startLight("mapping-monitor", this::run);
+  }
+
+  OperationObserver observer() {
+    return requests;
+  }
+
+  private synchronized void saveRequests() {
+    String counts = requests.format();
+    if (!counts.equals(savedRequests)) {
+      mapping.saveRequests(counts);
+      savedRequests = counts;
+    }
+  }
+
+  private static Deadline patience() {
+    return new Deadline(RealWorld.INSTANCE, PATIENCE);
+  }
+
+  private void renewHold() throws AshlarException {
+    if (name.isSnapshot()) {
+      // A snapshot that has too many holds is held anyway.
+      Calls.attempt(() -> replaceHold(volumes.holdWhileOpen(name)).close(), ErrorCode.TOO_LARGE);
+    }
+  }
+
+  private synchronized Snapshots.Hold replaceHold(Snapshots.Hold renewed) {
+    Snapshots.Hold unused = closed ? renewed : hold;
+    hold = renewed;
+    return unused;
+  }
+
+  private void run() {
+    try (changes) {
+      while (!closing.await(INTERVAL.toNanos())) {
+        Mapping.Problem problem = check();
+        synchronized (this) {
+          if (!closed) {
+            mapping.report(problem);
+            saveRequests();
+          }
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** An idle mapping of a volume sends nothing while the feed works. */
+  private Mapping.@Nullable Problem check() throws InterruptedException {
+    if (changes.takeChange() || (name.isSnapshot() && holdCheck.expired())) {
+      holdCheck.renew();
+      Mapping.Problem problem = checkMasters();
+      if (problem != null) {
+        changes.markChanged();
+        return problem;
+      }
+    }
+    return checkDevice();
+  }
+
+  private Mapping.@Nullable Problem checkMasters() throws InterruptedException {
+    Optional<String> recall;
+    try {
+      recall = MappingSet.within(PATIENCE, this::askMasters);
+    } catch (TimeoutException e) {
+      String cause = fs.outage(Duration.ZERO).orElse("The masters do not answer");
+      return new Mapping.Problem("hung", cause + "; see 'ashlar health'");
+    } catch (IOException e) {
+      boolean refused = e instanceof AshlarException a && a.code() == ErrorCode.PERMISSION;
+      return new Mapping.Problem(refused ? "refused" : "hung", Program.explain(e));
+    }
+    boolean withdrawn = recall.equals(Optional.of(""));
+    if (!withdrawn && !recall.equals(answeredRecall)) {
+      answeredRecall = recall;
+      answerRecall();
+    }
+    return null;
+  }
+
+  private Mapping.@Nullable Problem checkDevice() {
+    device = device != null ? device : mapping.device().orElse(null);
+    if (device == null) {
+      return null;
+    }
+    OptionalLong completed = device.completedWhileWaiting();
+    if (completed.isEmpty() || !completed.equals(completedWhileWaiting)) {
+      completedWhileWaiting = completed;
+      hang = patience();
+    } else if (hang.expired()) {
+      return new Mapping.Problem("hung", "Its I/O waits for the cluster; see 'ashlar health'");
+    }
+    if (size < volume.size() && mapping.device().equals(Optional.of(device))) {
+      size = volume.size();
+      try {
+        device.grow(mapping.label(), size);
+      } catch (IOException e) {
+        LOG.warn("{}", Program.explain(e));
+      }
+    }
+    return null;
+  }
+
+  private Optional<String> askMasters() throws AshlarException {
+    Optional<String> recall = latestRecall();
+    if (recall.isPresent() && holdExpiry.expired()) {
+      Calls.attempt(this::renewHold, ErrorCode.NOT_FOUND); // it may have been renamed meanwhile
+    }
+    holdExpiry = patience();
+    return recall;
+  }
+
+  /**
+   * Is empty once the log has been removed or replaced, which counts as a recall too. Otherwise a
+   * read-only mapping of a volume blocks nothing, and stays.
+   */
+  private Optional<String> latestRecall() throws AshlarException {
+    String token = Calls.orNull(() -> Recall.latest(fs, mapping.inode()), ErrorCode.NOT_FOUND);
+    if (token != null && frozenDirectory != 0) {
+      return Optional.of(DirectoryRecall.latest(fs, frozenDirectory, mapping.inode()));
+    }
+    boolean exempt = mapping.access().readOnly() && !name.isSnapshot();
+    return Optional.ofNullable(token).map(present -> exempt ? "" : present);
+  }
+
+  /** The device goes first, so the volume is released only when nothing can reach it any more. */
+  private void answerRecall() {
+    try (MappingLock _ = MappingLock.ofCommands(mapping.directory());
+        MappingLock _ = MappingLock.of(mapping.directory())) {
+      if (mapping.isCurrent() && mapping.detachIfUnused()) {
+        LOG.info("Unmapped {}, which was unused, and was recalled or removed", name);
+      }
+    } catch (IOException e) {
+      LOG.warn("Cannot unmap the unused {}: {}", name, Program.explain(e));
+    }
+  }
+
+  @Override
+  public synchronized void close() {
+    closed = true;
+    closing.raise();
+    saveRequests();
+    hold.close();
+  }
+}

@@ -1,0 +1,5 @@
+/** The Network Block Device gateway. */
+@NullMarked
+package dev.ashlar.block.nbd;
+
+import org.jspecify.annotations.NullMarked;

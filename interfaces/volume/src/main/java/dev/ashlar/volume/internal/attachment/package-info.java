@@ -1,5 +1,0 @@
-/** The records that say which Kubernetes nodes and which mappings may use a volume. */
-@NullMarked
-package dev.ashlar.volume.internal.attachment;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** The background job that writes the stores of volumes. See docs/design/VOLUME-SNAPSHOTS.md. */
-@NullMarked
-package dev.ashlar.volume.internal.keeper;
-
-import org.jspecify.annotations.NullMarked;

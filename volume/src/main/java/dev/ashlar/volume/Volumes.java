@@ -1,0 +1,580 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Snapshots;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.concurrent.Deadline;
+import dev.ashlar.protocol.internal.damage.LostPiece;
+import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.names.OutgrownPolicies;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.Restorer;
+import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.engine.Salvage;
+import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.files.LostExtents;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The volumes of a cluster. Each is one log file, whose lease admits one writer. Snapshots and
+ * clones are logs too, which share their data through a store. Thread-safe.
+ */
+public final class Volumes {
+  private static final Logger LOG = LoggerFactory.getLogger(Volumes.class);
+
+  /** Memory for the buffered writes and cached map pages of a process. */
+  public static final long DEFAULT_MEMORY_BYTES = 160L << 20;
+
+  private final Catalog catalog;
+  private final AshlarFileSystem fs;
+  private final World world;
+  private final Attacher attacher;
+  private final Renamer renamer;
+  private final Duration ioTimeout;
+
+  /** The manager of new volumes; empty for none. */
+  private final String manager;
+
+  /** The initial content of a volume. */
+  @FunctionalInterface
+  public interface Content {
+    /** Writes to an empty device of the largest size, and returns the size of the volume. */
+    long writeTo(BlockDevice device) throws IOException;
+  }
+
+  /**
+   * @param process describes this process to others while it writes a volume
+   * @param ioTimeout how long I/O waits for unavailable servers before it fails
+   */
+  public Volumes(AshlarFileSystem fs, World world, String process, Duration ioTimeout) {
+    this(fs, world, process, ioTimeout, "");
+  }
+
+  /**
+   * @param manager is {@linkplain VolumeManagers assigned} the new volumes and clones; may be empty
+   */
+  public Volumes(
+      AshlarFileSystem fs, World world, String process, Duration ioTimeout, String manager) {
+    this.manager = manager;
+    this.fs = fs;
+    this.world = world;
+    this.ioTimeout = ioTimeout;
+    catalog = new Catalog(fs, world);
+    attacher = new Attacher(catalog, process, ioTimeout);
+    renamer = new Renamer(catalog, attacher);
+  }
+
+  /** Fails if the cluster cannot be reached, or is too old. */
+  public void requireSupport() throws AshlarException {
+    var _ = fs.featureLevel();
+  }
+
+  /** All volumes and snapshots. */
+  public List<VolumeName> names() throws AshlarException {
+    return names("");
+  }
+
+  /** The volumes and snapshots whose names begin with a prefix. */
+  public List<VolumeName> names(String prefix) throws AshlarException {
+    // A listing starts after its prefix, which may itself be a name.
+    return catalog.entries(prefix.substring(0, Math.max(0, prefix.length() - 1))).stream()
+        .filter(entry -> entry.name().startsWith(prefix))
+        .flatMap(entry -> VolumeName.tryParse(entry.name()).stream())
+        .toList();
+  }
+
+  /** A number that changes when the name is reused or the volume is rolled back. */
+  public long identity(VolumeName name) throws AshlarException {
+    return catalog.get(name).inode();
+  }
+
+  public VolumeInfo info(VolumeName name) throws AshlarException {
+    return new Inspector(catalog).details(name, false).info();
+  }
+
+  /** Like {@link #info}, but slower: also estimates what removing each snapshot would free. */
+  public VolumeInfo infoWithSavings(VolumeName name) throws AshlarException {
+    return details(name).info();
+  }
+
+  /** Like {@link #infoWithSavings}, and also says which of the figures are estimates. */
+  public VolumeDetails details(VolumeName name) throws AshlarException {
+    return new Inspector(catalog).details(name, true);
+  }
+
+  /**
+   * Determines which parts of a volume or snapshot become unreadable if the given chunks are lost.
+   */
+  public Salvage.Report locateLoss(VolumeName name, LongPredicate lostChunks)
+      throws AshlarException {
+    return locateLoss(name, LostExtents.Finder.ofWholeChunks(catalog.fs, lostChunks), _ -> {});
+  }
+
+  /**
+   * The same for lost parts of chunks. For Ashlar's own use.
+   *
+   * @param pieces receives the lost bytes that the volume shows, with their offsets in it
+   */
+  public Salvage.Report locateLoss(
+      VolumeName name, LostExtents.Finder losses, Consumer<LostPiece> pieces)
+      throws AshlarException {
+    return new Inspector(catalog).loss(name, losses, pieces);
+  }
+
+  /**
+   * Creates an empty volume.
+   *
+   * @param policy empty for the default policy
+   */
+  public void create(VolumeName name, long size, String policy) throws IOException {
+    Volume.checkSize(size);
+    create(name, policy, _ -> size);
+  }
+
+  /** Creates a volume that appears only once all of its content is durable. */
+  public void create(VolumeName name, String policy, Content content) throws IOException {
+    requireKind(name, false);
+    requireSupport();
+    catalog.requireAbsent(name);
+    renamer.requireFinished(name);
+    try (UnfinishedLog file = new UnfinishedLog(catalog, name)) {
+      long inode = fs.mknod(file.directory, file.name, Catalog.FILE_MODE, policy).inode();
+      if (!policy.isEmpty()) {
+        fs.setxattr(inode, OutgrownPolicies.CHOSEN_XATTR, new byte[] {1}, false, false);
+      }
+      LeasedLog log = attacher.leaseUnpublished(name, inode);
+      try (AttachedVolume volume = attacher.serve(name, log, true)) {
+        volume.resize(content.writeTo(volume));
+      }
+      publish(file, inode, name);
+    }
+  }
+
+  private void publish(UnfinishedLog file, long inode, VolumeName name) throws AshlarException {
+    if (!manager.isEmpty()) {
+      managers().assign(name, inode, manager);
+    }
+    renamer.requireFinished(name); // another volume may have come and gone during a long import
+    file.publish(name);
+  }
+
+  public VolumeManagers managers() {
+    return new VolumeManagers(catalog);
+  }
+
+  /** Attaches a volume for writing. Waits for the lease of a dead writer to expire. */
+  public AttachedVolume attach(VolumeName name, LongSupplier memoryBytes) throws AshlarException {
+    requireKind(name, false);
+    var _ = catalog.get(name);
+    catalog.roles(name).requireNoCopy();
+    return attacher.serve(name, attacher.leaseAfterWriter(name), memoryBytes, false);
+  }
+
+  /**
+   * Fences the writer of a volume, alive or not, and disconnects the clients that may write. Writes
+   * that were not durable are lost.
+   */
+  public void detachByForce(VolumeName name) throws AshlarException {
+    new ForcedDetach(catalog).run(name);
+  }
+
+  /** Like {@link #detachByForce(VolumeName)}, but only the volume of this {@link #identity}. */
+  public void detachByForce(VolumeName name, long identity) throws AshlarException {
+    catalog.guard(name, identity).run(() -> new ForcedDetach(catalog).run(name));
+  }
+
+  /**
+   * Like {@link #detachByForce(VolumeName)}, and removes a symbolic link that stands for the
+   * writer's right to the volume. That is one change, which fails with CONFLICT unless the link
+   * still has this inode.
+   */
+  public void detachByForce(VolumeName name, long directory, String link, long linkInode)
+      throws AshlarException {
+    new ForcedDetach(catalog).run(name, new Command.Unlink(directory, link), linkInode);
+  }
+
+  /** Whether a process writes a volume, or has a client that may. This asks only the masters. */
+  public boolean hasWriter(VolumeName name) throws AshlarException {
+    long inode = identity(name);
+    return catalog.writer(inode).isPresent()
+        || new ClientRegistry(catalog).writableClient(inode).isPresent();
+  }
+
+  /** When each snapshot of a volume was taken, by its short name. This asks only the masters. */
+  public Map<String, Instant> snapshotTimes(VolumeName name) throws AshlarException {
+    return new Inspector(catalog).snapshotTimes(name);
+  }
+
+  Attacher attacher() {
+    return attacher;
+  }
+
+  /**
+   * Attaches a snapshot, or a volume as of its last commit. Later writes are not visible. After a
+   * loss this is the newest consistent state; see {@link AttachedVolume#damage}.
+   */
+  public AttachedVolume attachReadOnly(VolumeName name, LongSupplier memoryBytes)
+      throws AshlarException {
+    AttachedVolume volume = attachReadOnly(name, memoryBytes, false);
+    volume.damage().ifPresent(d -> LOG.warn("{} is damaged. {}", name.title(), d.describe()));
+    return volume;
+  }
+
+  /**
+   * The same, but it is left to the caller to report {@link AttachedVolume#damage}.
+   *
+   * @param keepLaterWrites also show writes that followed lost ones, at the cost of consistency
+   */
+  public AttachedVolume attachReadOnly(
+      VolumeName name, LongSupplier memoryBytes, boolean keepLaterWrites) throws AshlarException {
+    VolumeConfig config = VolumeConfig.standard(world, 0, memoryBytes, () -> {});
+    return catalog.open(
+        name,
+        log ->
+            new AttachedVolume(
+                Volume.openWithFallback(log, config, keepLaterWrites),
+                world,
+                ioTimeout,
+                log::close,
+                null));
+  }
+
+  /** Changes the size. An attached volume can only grow, and its gateway does that on request. */
+  public void resize(VolumeName name, long size, boolean allowShrinking) throws AshlarException {
+    requireKind(name, false);
+    Volume.checkSize(size);
+    long inode = identity(name);
+    VolumeInfo info = info(name);
+    var _ = catalog.requireSame(name, inode);
+    if (info.damage() != null) {
+      throw new AshlarException(
+          ErrorCode.DATA_LOST, name.title() + " is damaged. " + info.damage());
+    }
+    long current = info.sizeBytes();
+    if (size > current) {
+      grow(name, inode, size);
+    } else if (size < current) {
+      if (!allowShrinking) {
+        throw new AshlarException(
+            ErrorCode.INVALID,
+            "Shrinking volume "
+                + name
+                + " from "
+                + current
+                + " to "
+                + size
+                + " bytes destroys the data at its end;"
+                + " shrink its file system first, then add --force");
+      }
+      catalog.removeAttribute(inode, Catalog.GROW_TO);
+      try (AttachedVolume volume =
+          attacher.serve(name, attacher.leaseUnused(name, inode, Attacher.DETACH_WAIT), false)) {
+        volume.resize(size);
+      }
+    }
+  }
+
+  private void grow(VolumeName name, long inode, long size) throws AshlarException {
+    Deadline deadline = new Deadline(world, Attacher.TAKEOVER_WAIT);
+    catalog.setAttribute(inode, Catalog.GROW_TO, Long.toString(size));
+    try {
+      do {
+        applyGrowth(name, inode);
+        long reached = info(name).sizeBytes();
+        var _ = catalog.requireSame(name, inode);
+        if (reached >= size) {
+          return;
+        }
+      } while (deadline.pause());
+      throw attacher.inUseError(name);
+    } catch (AshlarException e) {
+      catalog.removeAttribute(inode, Catalog.GROW_TO);
+      throw e;
+    }
+  }
+
+  /**
+   * Applies a resize request by attaching the volume. If a client is connected, it attaches as the
+   * cleaner, so that the client does not mistake it for another writer.
+   */
+  private void applyGrowth(VolumeName name, long inode) throws AshlarException {
+    Attacher own =
+        new ClientRegistry(catalog).writableClient(inode).isPresent()
+            ? new Attacher(catalog, WriterToken.CLEANER, ioTimeout)
+            : attacher;
+    Optional<LeasedLog> log = own.tryLease(name, inode);
+    if (log.isPresent()) {
+      // If the client's gateway takes over, it applies the request.
+      Calls.attempt(() -> own.serve(name, log.get(), false).close(), ErrorCode.LEASE_LOST);
+    }
+  }
+
+  /**
+   * Removes a snapshot, or a detached volume that has no snapshots, for good. Clones are not
+   * affected. {@link KeptVolumes#remove} can be undone.
+   */
+  public void remove(VolumeName name) throws AshlarException {
+    remove(name, identity(name));
+  }
+
+  /** The same, but fails with CONFLICT unless the name still has this {@link #identity}. */
+  public void remove(VolumeName name, long identity) throws AshlarException {
+    if (name.isSnapshot()) {
+      new Remover(catalog, attacher).removeSnapshot(name, identity);
+    } else {
+      new Remover(catalog, attacher).removeVolume(name, identity, false);
+    }
+  }
+
+  /** Removes a detached volume and its snapshots, or nothing if one is locked, held or in use. */
+  public void removeWithSnapshots(VolumeName name) throws AshlarException {
+    removeWithSnapshots(name, identity(name));
+  }
+
+  /** The same, but fails with CONFLICT unless the name still has this {@link #identity}. */
+  public void removeWithSnapshots(VolumeName name, long identity) throws AshlarException {
+    new Remover(catalog, attacher).removeVolume(name, identity, true);
+  }
+
+  /** Removes a read-only copy, if it exists, but neither its snapshots nor its role. */
+  public void removeCopy(VolumeName name) throws AshlarException {
+    new Remover(catalog, attacher).removeCopy(name);
+  }
+
+  /** Removes volumes so that they can be brought back. */
+  public KeptVolumes kept() {
+    return new KeptVolumes(catalog, attacher);
+  }
+
+  /** The snapshot that the volume with this {@link #identity} was cloned from, if it is a clone. */
+  public Optional<VolumeName> origin(long identity) throws AshlarException {
+    return catalog.attribute(identity, Catalog.ORIGIN).flatMap(VolumeName::tryParse);
+  }
+
+  /** Renames a detached volume and its snapshots. After an interruption, repeat the call. */
+  public void rename(VolumeName from, VolumeName to) throws AshlarException {
+    renamer.rename(from, to);
+  }
+
+  /** Takes a crash-consistent snapshot that contains every write flushed before this call. */
+  public void snapshot(VolumeName snapshot) throws AshlarException {
+    var _ = new SnapshotTaker(catalog).take(List.of(snapshot));
+  }
+
+  /**
+   * Takes a snapshot and then {@linkplain #lock locks} it.
+   *
+   * @param lock zero for none
+   */
+  public void snapshot(VolumeName snapshot, Duration lock) throws AshlarException {
+    snapshot(List.of(snapshot), lock);
+  }
+
+  /**
+   * Takes snapshots of up to 64 volumes at one moment, as a power cut would leave them, and then
+   * locks them.
+   *
+   * @param lock zero for none
+   */
+  public void snapshot(List<VolumeName> snapshots, Duration lock) throws AshlarException {
+    new SnapshotTaker(catalog).take(snapshots, lock);
+  }
+
+  /** See {@link Snapshots#lock}. */
+  public void lock(VolumeName snapshot, Duration term) throws AshlarException {
+    fs.snapshots().lock(catalog.directoryOf(snapshot), snapshot.toString(), term);
+  }
+
+  /** See {@link Snapshots#hold}. */
+  public void hold(VolumeName snapshot, String holder, String note) throws AshlarException {
+    fs.snapshots().hold(catalog.directoryOf(snapshot), snapshot.toString(), holder, note);
+  }
+
+  /** See {@link Snapshots#release}. */
+  public boolean release(VolumeName snapshot, String holder) throws AshlarException {
+    requireKind(snapshot, true);
+    return catalog.find(snapshot).isPresent()
+        && fs.snapshots().release(catalog.directory(), snapshot.toString(), holder);
+  }
+
+  /** See {@link Snapshots#holdWhileOpen}. */
+  public Snapshots.Hold holdWhileOpen(VolumeName snapshot) throws AshlarException {
+    requireKind(snapshot, true);
+    return catalog.holdWhileOpen(snapshot);
+  }
+
+  /** The locks and holds of the snapshots of all volumes. */
+  public Map<VolumeName, TreeReply.Protection> protections() throws AshlarException {
+    return catalog.protections("");
+  }
+
+  /** The locks and holds of a volume's snapshots, by the names after the {@code @}. */
+  public Map<String, TreeReply.Protection> protections(VolumeName volume) throws AshlarException {
+    Map<String, TreeReply.Protection> own = new TreeMap<>();
+    catalog
+        .protections(volume.volume() + "@")
+        .forEach((snapshot, protection) -> own.put(snapshot.snapshot(), protection));
+    return own;
+  }
+
+  /**
+   * Lets the cluster take and remove snapshots of a volume.
+   *
+   * @param every zero ends the schedule
+   */
+  public void schedule(VolumeName name, Duration every, int keep) throws AshlarException {
+    requireKind(name, false);
+    if (!every.isZero()) {
+      var _ = catalog.get(name);
+    }
+    fs.snapshots()
+        .schedule(
+            new TreeCommand.SetSchedule(
+                catalog.directory(), name.volume(), every.toMillis(), keep));
+  }
+
+  /**
+   * Compares two snapshots, or volumes as of their last commits.
+   *
+   * @param before null stands for an empty volume
+   */
+  public VolumeDiff diff(@Nullable VolumeName before, VolumeName after) throws AshlarException {
+    return new VolumeDiff(catalog, ioTimeout, before, after);
+  }
+
+  /**
+   * A volume, which need not exist yet, as one side of a replication.
+   *
+   * @param notices receives messages for the user
+   */
+  public Replica replica(VolumeName name, Consumer<String> notices) {
+    return new VolumeReplica(this, catalog, name, notices);
+  }
+
+  /** Creates a writable volume that shares the data of a snapshot. */
+  public void cloneSnapshot(VolumeName snapshot, VolumeName name) throws AshlarException {
+    requireKind(snapshot, true);
+    requireKind(name, false);
+    catalog.requireAbsent(name);
+    renamer.requireFinished(name);
+    long source = identity(snapshot);
+    catalog.awaitAbsorbed(snapshot);
+    try (UnfinishedLog file = new UnfinishedLog(catalog, name)) {
+      // Another volume that got the name would be able to read the links to the store.
+      long inode =
+          catalog.guard(name, 0).call(() -> derivation().derive(snapshot, source, name, file));
+      catalog.setAttribute(inode, Catalog.ORIGIN, snapshot.toString());
+      publish(file, inode, name);
+    }
+  }
+
+  LogDerivation derivation() {
+    return new LogDerivation(catalog);
+  }
+
+  /**
+   * Atomically returns a detached volume to a snapshot, also if its file was deleted or replaced.
+   * All snapshots are kept.
+   */
+  public void rollback(VolumeName snapshot) throws AshlarException {
+    requireKind(snapshot, true);
+    var _ = new Rollback(this, catalog, attacher, renamer).run(snapshot, Optional::empty);
+  }
+
+  /**
+   * Like {@link #rollback}, but keeps the present state in a snapshot, which it returns. That is
+   * removed after three days, when the cluster is 95 % full, or with the volume. Fails, and changes
+   * nothing, if the state cannot be kept. The result is empty if the volume's file was deleted.
+   */
+  public Optional<VolumeName> rollbackWithSafety(VolumeName snapshot) throws AshlarException {
+    requireKind(snapshot, true);
+    return new Rollback(this, catalog, attacher, renamer)
+        .run(
+            snapshot,
+            () -> Optional.of(new SafetySnapshots(catalog).take(snapshot.withoutSnapshot())));
+  }
+
+  /** Like {@link #rollback}, but keeps the present state in a new snapshot, which it returns. */
+  public Optional<VolumeName> restore(VolumeName snapshot) throws AshlarException {
+    requireKind(snapshot, true);
+    List<String> taken = names().stream().map(VolumeName::snapshot).toList();
+    VolumeName safety =
+        new VolumeName(
+            snapshot.volume(),
+            SnapshotNames.unused(Restorer.SAFETY_PREFIX, catalog.world.wallMs(), taken));
+    return new Rollback(this, catalog, attacher, renamer)
+        .run(
+            snapshot,
+            () -> {
+              snapshot(safety);
+              return Optional.of(safety);
+            });
+  }
+
+  /** Gives up the lost part of a volume's journal, if there is one, and describes the outcome. */
+  public Optional<String> salvageJournal(VolumeName name) throws AshlarException {
+    return salvageJournal(name, identity(name));
+  }
+
+  /** The same for the volume with this {@link #identity}. */
+  public Optional<String> salvageJournal(VolumeName name, long identity) throws AshlarException {
+    return new Salvager(catalog, attacher).salvageJournal(name, identity);
+  }
+
+  /**
+   * Atomically replaces a detached volume by its surviving data. Lost blocks become zeros.
+   *
+   * @param keepLaterWrites also keep writes that followed lost ones, at the cost of consistency
+   * @param progress receives the bytes read, which are all of the log and of its base
+   * @return empty if nothing is lost, in which case nothing was changed
+   */
+  public Optional<Salvage.Report> salvage(
+      VolumeName name, boolean keepLaterWrites, LongConsumer progress) throws AshlarException {
+    return salvage(name, identity(name), keepLaterWrites, progress);
+  }
+
+  /** The same, but fails with CONFLICT unless the name still has this {@link #identity}. */
+  public Optional<Salvage.Report> salvage(
+      VolumeName name, long identity, boolean keepLaterWrites, LongConsumer progress)
+      throws AshlarException {
+    return new Salvager(catalog, attacher).salvage(name, identity, keepLaterWrites, progress);
+  }
+
+  /** Fails with INVALID if a volume is named where a snapshot is needed, or the reverse. */
+  public static void requireKind(VolumeName name, boolean snapshot) throws AshlarException {
+    if (name.isSnapshot() != snapshot) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "Expected "
+              + (snapshot ? "a snapshot, NAME@SNAP" : "a volume name without '@'")
+              + ", but got '"
+              + name
+              + "'");
+    }
+  }
+
+  /** The path of the volume in a locked snapshot of a directory that has the same name, if any. */
+  public Optional<String> lockedNamesake(VolumeName snapshot) throws AshlarException {
+    return catalog.hiddenBy(snapshot);
+  }
+}

@@ -1,0 +1,42 @@
+package dev.ashlar.volume.files;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
+import java.util.function.BiConsumer;
+
+/** Lists the chunks that hold a log. */
+public final class LogExtents {
+  private static final int PAGE_EXTENTS = 1_000;
+
+  private LogExtents() {}
+
+  /** Visits the extents of a byte range, in a version that the caller has pinned. */
+  public static void forEach(
+      AshlarFileSystem fs,
+      Attr file,
+      long from,
+      long to,
+      BiConsumer<ExtentReply.Extent, ExtentReply.Chunk> visitor)
+      throws AshlarException {
+    forEach(fs, file.inode(), file.version(), from, Math.min(to, file.size()), visitor);
+  }
+
+  public static void forEach(
+      AshlarFileSystem fs,
+      long inode,
+      long version,
+      long from,
+      long end,
+      BiConsumer<ExtentReply.Extent, ExtentReply.Chunk> visitor)
+      throws AshlarException {
+    for (long at = from; at < end; ) {
+      ExtentReply.Extents page =
+          fs.extents(new ExtentRequest.GetExtents(inode, version, at, end - at, PAGE_EXTENTS, 0));
+      page.extents().forEach(extent -> visitor.accept(extent, page.chunks().get(extent.chunk())));
+      at = page.end();
+    }
+  }
+}

@@ -1,0 +1,39 @@
+package dev.ashlar.volume.files;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.World;
+import dev.ashlar.volume.base.LogBase;
+import dev.ashlar.volume.log.Blocks;
+import dev.ashlar.volume.log.Footer;
+
+/**
+ * The base and the length of a volume's log, read from the log's last footer without opening the
+ * volume.
+ *
+ * @param bytes the length of the log
+ */
+public record LogHead(LogBase base, long bytes) {
+  /** A log without changes has a map page, a manifest and a footer. */
+  private static final long STUB_BYTES = 3L * BLOCK_BYTES;
+
+  public static LogHead read(AshlarFileSystem fs, World world, long inode) throws AshlarException {
+    try (PinnedLog log = new PinnedLog(fs, world, inode)) {
+      return read(log);
+    }
+  }
+
+  public static LogHead read(PinnedLog log) throws AshlarException {
+    if (log.size() == 0 || log.size() % BLOCK_BYTES != 0) {
+      throw Blocks.corrupt("footer", log.size() / BLOCK_BYTES);
+    }
+    return new LogHead(Footer.readBase(log, log.size() / BLOCK_BYTES - 1), log.size());
+  }
+
+  /** Whether a file of this length adds nothing to its base, as an absorbed snapshot does. */
+  public static boolean isStub(long bytes) {
+    return bytes == STUB_BYTES;
+  }
+}

@@ -1,0 +1,107 @@
+package dev.ashlar.volume.files;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.OpenMode;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.base.BaseImage;
+import dev.ashlar.volume.base.BaseSource;
+import dev.ashlar.volume.base.LogBase;
+import dev.ashlar.volume.log.Blocks;
+import dev.ashlar.volume.log.LogFile;
+import java.nio.ByteBuffer;
+
+/** A file that is open for writing. It may use the cluster's reserve. For one thread. */
+public final class OpenFile implements LogFile, BaseSource, AutoCloseable {
+  private final AshlarFileSystem fs;
+  private final FileHandle handle;
+  private long syncedBytes;
+  private boolean changed;
+
+  public OpenFile(AshlarFileSystem fs, long inode) throws AshlarException {
+    this.fs = fs;
+    handle = fs.open(inode, OpenMode.WRITE);
+    syncedBytes = handle.size();
+  }
+
+  public long inode() {
+    return handle.inode();
+  }
+
+  /** A log that is opened this way can be given another base, but not be read. */
+  @Override
+  public BaseImage open(LogBase base, Resources resources) {
+    return BaseImage.EMPTY;
+  }
+
+  @Override
+  public long size() {
+    return syncedBytes;
+  }
+
+  @Override
+  public void read(long offset, ByteBuffer target) throws AshlarException {
+    read(new long[] {offset}, new ByteBuffer[] {target});
+  }
+
+  @Override
+  public void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    fs.read(handle, offsets, targets);
+    for (int i = 0; i < offsets.length; i++) {
+      if (targets[i].hasRemaining()) {
+        throw Blocks.corrupt("data", offsets[i] / BLOCK_BYTES);
+      }
+    }
+  }
+
+  @Override
+  public void write(long offset, ByteBuffer source) throws AshlarException {
+    var _ = fs.write(changing(), offset, source);
+  }
+
+  @Override
+  public void punch(long offset, long length) throws AshlarException {
+    fs.punchHole(changing(), offset, length);
+  }
+
+  /** Makes a range share the data and holes of a range of another file, durably. */
+  public void share(long source, long sourceOffset, long offset, long length)
+      throws AshlarException {
+    var _ = fs.cloneRange(source, sourceOffset, changing(), offset, length);
+  }
+
+  private FileHandle changing() throws AshlarException {
+    fs.internal().useReserve(handle, true);
+    changed = true;
+    return handle;
+  }
+
+  void checkLease() throws AshlarException {
+    fs.internal().checkLease(handle);
+  }
+
+  @Override
+  public void sync() throws AshlarException {
+    if (changed) {
+      fs.flush(handle);
+      syncedBytes = handle.size();
+      changed = false;
+    }
+  }
+
+  @Override
+  public void endChunk() {
+    handle.startUpload();
+  }
+
+  @Override
+  public void useReserve(boolean allowed) {}
+
+  /** Releases the lease and drops the changes that were not synced. */
+  @Override
+  public void close() {
+    fs.abort(handle);
+  }
+}

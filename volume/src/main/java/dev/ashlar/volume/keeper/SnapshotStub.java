@@ -1,0 +1,39 @@
+package dev.ashlar.volume.keeper;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.base.LogBase;
+import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.files.BaseNotice;
+import dev.ashlar.volume.files.FrozenFiles;
+import dev.ashlar.volume.files.OpenFile;
+import dev.ashlar.volume.files.StoreName;
+import dev.ashlar.volume.files.VolumeDirectory;
+
+/**
+ * Replaces the content of a volume's snapshot once the volume's store has taken over its data. The
+ * new content is an empty log that only names the snapshot's <i>epoch</i>, its state in the store.
+ */
+record SnapshotStub(VolumeDirectory directory, Inventory.Log snapshot, long store) {
+  private static final long MEMORY_BYTES = 16 << 20;
+
+  /** Fails with CONFLICT unless the snapshot still has the expected version. */
+  void write(long epoch, long volumeBytes, long expectedVersion) throws AshlarException {
+    AshlarFileSystem fs = directory.fs();
+    LogBase base = new LogBase(store, epoch, 0);
+    StoreName stub =
+        new StoreName(
+            snapshot.volume, StoreName.Kind.STUB, store, StoreName.random(directory.world()));
+    long inode = fs.mknod(directory.inode(), stub.toString(), 0600, snapshot.file.policy()).inode();
+    try (OpenFile file = new OpenFile(fs, inode)) {
+      VolumeConfig config =
+          VolumeConfig.standard(directory.world(), 0, () -> MEMORY_BYTES, () -> {});
+      var _ = Volume.create(file, volumeBytes, config, base);
+    }
+    byte[] notice = BaseNotice.repeating(base, volumeBytes).encode();
+    new FrozenFiles(fs)
+        .replace(snapshot.file.inode(), expectedVersion, inode, BaseNotice.ATTRIBUTE, notice);
+    directory.unlink(stub);
+  }
+}

@@ -1,0 +1,235 @@
+package dev.ashlar.volume.keeper;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.concurrent.Deadline;
+import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.volume.engine.FreeSpace;
+import dev.ashlar.volume.files.BaseNotice;
+import dev.ashlar.volume.log.Blocks;
+import dev.ashlar.volume.store.Store;
+import dev.ashlar.volume.store.SweepPolicy;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * Maintains one store, which holds the blocks of a volume, its snapshots and its clones. Their
+ * recent writes are in <i>logs</i>, one file for each. In each round it <i>absorbs</i> new logs,
+ * which adds their content to the store. It also reclaims space, and removes unneeded files. It
+ * derives this work from the files, so a restart loses nothing. For one thread.
+ */
+final class StoreMaintenance {
+
+  private static final Duration TURN = Duration.ofSeconds(1);
+  private static final long MAX_SWEEP_CREDIT_NS = Duration.ofSeconds(4).toNanos();
+
+  private final long id;
+  private final Inventory inventory;
+  private final StoreKeeper.Cluster cluster;
+  private final Sweeper sweeper;
+  private final PendingDeletions deletions;
+  private final LossRepair losses;
+  private final StoreHandle handle;
+  private final GarbageCollector collector;
+  private final Map<Inventory.Log, WritableLog> heads = new LinkedHashMap<>();
+  private final Absorber absorber;
+
+  /** The time that absorbing has taken since the last turn of the sweep. */
+  private long absorbedNs;
+
+  StoreMaintenance(
+      long id, Inventory inventory, StoreKeeper.Cluster cluster, PendingDeletions deletions) {
+    this.deletions = deletions;
+    this.id = id;
+    this.inventory = inventory;
+    this.cluster = cluster;
+    sweeper = new Sweeper(inventory.directory().world()::nanoTime, deletions);
+    losses = new LossRepair(id, inventory, sweeper);
+    handle = new StoreHandle(id, inventory, sweeper);
+    collector = new GarbageCollector(id, inventory, handle, sweeper);
+    absorber = new Absorber(id, inventory, handle, sweeper, heads);
+  }
+
+  /** What the writers of the volumes are told now. */
+  BaseNotice.Pressure currentPressure() throws AshlarException {
+    return heads.isEmpty() || inventory.links(id).isEmpty() ? BaseNotice.Pressure.NONE : pressure();
+  }
+
+  long storedBytes() {
+    return handle.root().storedBytes();
+  }
+
+  boolean isSweeping() {
+    return sweeper.isRunning();
+  }
+
+  /** The data of the base of a volume, as of the last round. */
+  long mappedBytes(Inventory.Log volume) {
+    return handle.root().state(volume.base().epoch()).mappedBlocks() * BLOCK_BYTES;
+  }
+
+  /**
+   * Works for a few seconds at most, and returns whether there is more to do soon.
+   *
+   * @param maySweep whether the process has the memory to keep one more store open
+   */
+  boolean round(boolean maySweep) throws AshlarException {
+    StoreReferences needs = survey();
+    absorber.followVolumes();
+    SweepPolicy.Conditions conditions = conditions();
+    GarbageCollector.Result tidied =
+        absorber.isRunning()
+            ? GarbageCollector.Result.DONE
+            : collector.run(announcedEpochs(), absorber.waitingFiles());
+    if (tidied == GarbageCollector.Result.LINKS_REMOVED) {
+      return true;
+    }
+    boolean postponed = tidied == GarbageCollector.Result.POSTPONED;
+    if (inventory.logs().stream().noneMatch(needs::covers)) {
+      return postponed;
+    }
+    if (!absorber.isRunning() && losses.run(needs, cluster.lostChunks())) {
+      return true;
+    }
+    World world = inventory.directory().world();
+    long beganNs = world.nanoTime();
+    boolean more = absorber.run(conditions.freeShare(), new Deadline(world, TURN));
+    absorbedNs += world.nanoTime() - beganNs;
+    if (!absorber.isRunning()) {
+      // Absorbing makes the garbage, so it must not take the time that removes it.
+      Duration turn = TURN.plusNanos(Math.min(2 * absorbedNs, MAX_SWEEP_CREDIT_NS));
+      absorbedNs = 0;
+      if (sweeper.isRunning() || (maySweep && sweeper.mayHaveWork(conditions))) {
+        more |= sweep(conditions, new Deadline(world, turn));
+      }
+    }
+    setPressure(pressure());
+    more |= heads.values().stream().anyMatch(WritableLog::isAwaited);
+    if (!absorber.isRunning() && !sweeper.isRunning()) {
+      handle.close();
+      new StorePolicies(inventory, id).follow();
+    }
+    return more || postponed;
+  }
+
+  /** Returns whether the sweep has more to do. */
+  private boolean sweep(SweepPolicy.Conditions conditions, Deadline deadline)
+      throws AshlarException {
+    Set<Long> current =
+        heads.keySet().stream().map(log -> log.base().epoch()).collect(Collectors.toSet());
+    handle.open().store.setCurrent(current);
+    try {
+      boolean proceed;
+      do {
+        proceed = losses.sweep(() -> sweeper.step(handle.open(), conditions));
+      } while (proceed && !deadline.expired());
+      return proceed || sweeper.isRunning();
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.DATA_LOST) {
+        setPressure(BaseNotice.Pressure.NONE); // writers must not wait for a sweep that cannot end
+      }
+      throw e;
+    }
+  }
+
+  private void setPressure(BaseNotice.Pressure pressure) throws AshlarException {
+    for (WritableLog head : heads.values()) {
+      Calls.unlessMissing(head.log.file.inode(), () -> head.setPressure(pressure));
+    }
+  }
+
+  /** Reads the root and the bases, and lets the volumes catch up with their notices. */
+  private StoreReferences survey() throws AshlarException {
+    handle.refresh(absorber.isRunning());
+    StoreReferences needs = handle.needs();
+    Set<Inventory.Log> present = new HashSet<>();
+    for (String volume : needs.members()) {
+      inventory.readBases(inventory.logsOf(volume));
+      Inventory.Log log = inventory.head(volume);
+      if (log != null && needs.covers(log) && inventory.storesOf(volume).contains(id)) {
+        present.add(log);
+        Calls.unlessMissing(log.file.inode(), () -> follow(log));
+      }
+    }
+    heads.keySet().retainAll(present);
+    return needs;
+  }
+
+  private void follow(Inventory.Log log) throws AshlarException {
+    WritableLog head = heads.get(log);
+    if (head == null) {
+      head = new WritableLog(inventory, log);
+      heads.put(log, head);
+    }
+    if (inventory.logsOf(log.volume).stream().anyMatch(Inventory.Log::isUnabsorbedSnapshot)) {
+      head.prepare(id);
+    }
+    try {
+      head.follow(cluster, handle.root());
+    } catch (AshlarException e) {
+      if (!Absorber.BAD_LOG.contains(e.code())) {
+        throw e;
+      }
+      if (e.code() != ErrorCode.DATA_LOST) { // health reports that, with its remedy
+        inventory.fail(log, e);
+      }
+    }
+  }
+
+  private Policy policy() {
+    return Policy.parse(inventory.links(id).getFirst().file().policy());
+  }
+
+  private SweepPolicy.Conditions conditions() throws AshlarException {
+    Policy policy = policy();
+    FreeSpace space = cluster.space(policy);
+    return new SweepPolicy.Conditions(
+        (double) (space.freeBytes() + deletions.bytes()) / Math.max(1, space.capacityBytes()),
+        space.freeWithReserveBytes(),
+        Blocks.segmentFill(Store.SEGMENT_BLOCKS, cluster.reserveBytes(policy)),
+        cluster.isDegraded(),
+        heads.values().stream().allMatch(WritableLog::isIdle));
+  }
+
+  private Set<Long> announcedEpochs() {
+    return heads.values().stream().map(WritableLog::announcedEpoch).collect(Collectors.toSet());
+  }
+
+  private BaseNotice.Pressure pressure() throws AshlarException {
+    FreeSpace space = cluster.space(policy());
+    boolean shortOfSpace = space.freeBytes() < SweepPolicy.AMPLE_FREE_SHARE * space.capacityBytes();
+    if (sweeper.isOverloaded()) {
+      return BaseNotice.Pressure.OVERLOADED;
+    }
+    boolean reclaims =
+        sweeper.isFreeingSpace()
+            || absorber.isRunning()
+            || absorber.hasWaitingVolumes()
+            || heads.values().stream().anyMatch(WritableLog::isBehind);
+    return (reclaims || deletions.bytes() > 0) && shortOfSpace
+        ? BaseNotice.Pressure.RECLAIMING
+        : BaseNotice.Pressure.NONE;
+  }
+
+  /** Whether a failure may only mean that a command, a writer or a deletion was not in step. */
+  static boolean isRace(AshlarException e) {
+    return switch (e.code()) {
+      case NOT_FOUND, EXISTS, CONFLICT, LEASE_LOST, NO_SPACE -> true;
+      default -> false;
+    };
+  }
+
+  /** Drops what has not been committed. */
+  void abort() {
+    absorber.abort();
+    handle.forget();
+  }
+}
