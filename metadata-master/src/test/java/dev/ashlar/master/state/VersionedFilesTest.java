@@ -41,6 +41,7 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.Precondition;
@@ -49,6 +50,8 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** File commands in buckets with versioning. */
 class VersionedFilesTest {
@@ -309,6 +312,61 @@ class VersionedFilesTest {
             new AccessKey("ID", "name", List.of(), false, 0), "secret");
     done(w.ask(new ObjectCommand.CreateLimitedKey(key, new KeyLimits("", false, 0, "", true))));
     assertEquals(List.of(KeyLimits.NONE), w.tables(AccessKeyTable::limits).limits());
+  }
+
+  /** The directory of the first file still has a valid key, and that of the second has none. */
+  @ParameterizedTest
+  @ValueSource(ints = {511, 600})
+  void fileThatWasTooDeepBeforeVersioningIsNeverDestroyed(int depth) {
+    start(FeatureLevel.LATEST);
+    bucket = w.mkdir(Attr.ROOT, "later");
+    long deep = bucket;
+    for (int level = 0; level < depth; level++) {
+      deep = w.mkdir(deep, "d");
+    }
+    long file = file(deep, "old");
+    file(deep, "before");
+    w.ask(new Command.Symlink(Attr.ROOT, "link", "target", 0, 0));
+    file(Attr.ROOT, "other");
+    done(w.ask(new Command.Unlink(deep, "before")));
+    done(w.ask(new ObjectCommand.SetVersioning(bucket, true)));
+    retainByDefault();
+
+    for (Message reply :
+        List.of(
+            w.ask(new Command.Unlink(deep, "old")),
+            w.ask(new Command.AcquireLease(file)),
+            commit(CommitFiles.Name.of(deep, "old", true)),
+            rename(Attr.ROOT, "other", deep, "old"),
+            rename(Attr.ROOT, "link", deep, "old"),
+            w.ask(new ObjectCommand.Remove(deep, "old", CommitFiles.Condition.ANY)))) {
+      refusedFor(ErrorReason.VERSIONED, reply);
+    }
+    assertTrue(w.exists(file));
+
+    done(rename(deep, "old", bucket, "short"));
+    assertTrue(isLocked(file));
+  }
+
+  @Test
+  void directoryWithoutValidKeysCanLeaveItsBucket() {
+    start(FeatureLevel.LATEST);
+    bucket = w.mkdir(Attr.ROOT, "later");
+    long deep = bucket;
+    for (int level = 0; level < 4; level++) {
+      deep = w.mkdir(deep, "d".repeat(255));
+    }
+    long directory = w.mkdir(deep, "sub");
+    long file = file(directory, "old");
+    long reserved = w.mkdir(bucket, "plain");
+    file(reserved, ObjectVersion.RESERVED + "ed");
+    done(w.ask(new ObjectCommand.SetVersioning(bucket, true)));
+
+    refusedFor(
+        ErrorReason.VERSIONED, w.ask(new Command.Unlink(reserved, ObjectVersion.RESERVED + "ed")));
+    done(rename(deep, "sub", Attr.ROOT, "sub"));
+    done(w.ask(new Command.Unlink(directory, "old")));
+    assertFalse(w.exists(file));
   }
 
   @Test

@@ -128,6 +128,9 @@ public record Namespace(Changes c, DirectoryEntries names) {
     }
     ProtectionGuard.requireChangeable(c, u.parent(), u.name());
     VersionedKey key = VersionedKey.find(c, u.parent(), u.name());
+    if (key != null) {
+      key.requireRecoverable(entry);
+    }
     if (key == null || !key.hide(names)) {
       names.remove(u.parent(), u.name(), entry);
     }

@@ -45,8 +45,8 @@ public record Drafts(Changes c) {
       Map<Long, Boolean> covered = new HashMap<>();
       for (byte[] link : c.keys(Table.LINKS.key(inode), MAX_LINKS)) {
         long directory = Keys.number(link, 1);
-        if (!c.reads().isExhausted()
-            && covered.computeIfAbsent(directory, d -> VersionedKey.covers(c, d))) {
+        c.reads().requireWithinLimit();
+        if (covered.computeIfAbsent(directory, d -> VersionedKey.covers(c, d))) {
           admitWriter(file.attr(), directory, Keys.name(link, 2));
         }
       }
@@ -58,6 +58,7 @@ public record Drafts(Changes c) {
     if (key == null) {
       return;
     }
+    key.requireRecoverable(c.entry(directory, name));
     key.requireValid();
     VersionChain.Entry current = key.current();
     if (current != null && !isNew(file) && !key.isDisposable(current)) {

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.posix.LockTable;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -31,6 +32,12 @@ import org.jspecify.annotations.Nullable;
  * @param names lead from the bucket to the entry
  */
 public record VersionedKey(Changes c, long bucket, List<String> names) {
+  /** Each part of a key takes at least a byte and a slash. */
+  private static final int MAX_KEY_PARTS = ObjectRequest.MAX_KEY_BYTES / 2;
+
+  /** Messages show only the last parts of a key that is too long. */
+  private static final int SHOWN_PARTS = 8;
+
   /** Returns null unless the sender of the command must keep the versions of this entry. */
   public static @Nullable VersionedKey find(Changes c, long directory, List<String> names) {
     VersionedKey key = locate(c, directory, names);
@@ -65,15 +72,13 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
       return null;
     }
     Deque<String> key = new ArrayDeque<>(names);
-    // The directories in a bucket have valid keys, so none further up can have this one.
-    int keyBytes = 0;
+    // A tree can be deeper than any key if it is older than the versioning of its bucket.
     for (InodeRow at = c.inode(directory); at != null; at = c.inode(at.parent())) {
       if (c.bytes(Inodes.xattrKey(at.attr().inode(), BucketXattrs.VERSIONING)) != null) {
         return new VersionedKey(c, at.attr().inode(), List.copyOf(key));
       }
-      keyBytes += FileNames.toBytes(at.name()).length + 1;
-      if (keyBytes > ObjectRequest.MAX_KEY_BYTES) {
-        break;
+      if (key.size() > MAX_KEY_PARTS) {
+        c.reads().count(2);
       }
       key.addFirst(at.name());
     }
@@ -82,19 +87,45 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
 
   /** Whether S3 can name a file here. Its limit on keys also bounds the work of each method. */
   boolean isValid() {
-    return !VersionChain.isReserved(names)
-        && FileNames.toBytes(String.join("/", names)).length <= ObjectRequest.MAX_KEY_BYTES;
+    return fits("") && !VersionChain.isReserved(names);
+  }
+
+  /** Whether a directory here can have objects in it. */
+  boolean isValidFolder() {
+    return fits("/");
+  }
+
+  private boolean fits(String suffix) {
+    return names.size() <= MAX_KEY_PARTS
+        && FileNames.toBytes(String.join("/", names) + suffix).length
+            <= ObjectRequest.MAX_KEY_BYTES;
   }
 
   void requireValid() {
     if (!isValid()) {
-      throw refusal(
-          "cannot have versions, because its key has more than "
-              + ObjectRequest.MAX_KEY_BYTES
-              + " bytes, or a part that starts with "
-              + ObjectVersion.RESERVED
-              + ": choose another name");
+      throw invalidKey("choose another name");
     }
+  }
+
+  /** Refuses to remove or replace a file that cannot become an old version under this key. */
+  public void requireRecoverable(@Nullable EntryRow entry) {
+    if (entry != null
+        && !isValid()
+        && !names.getFirst().equals(ObjectVersion.DIRECTORY)
+        && KeyPath.isRegularFile(Inodes.existing(c, entry.inode()).attr())
+        && settings().versioning() == BucketSettings.Versioning.ENABLED) {
+      throw invalidKey("move it to a valid key or out of the bucket first");
+    }
+  }
+
+  private Refusal invalidKey(String remedy) {
+    return refusal(
+        "cannot have versions, because its key has more than "
+            + ObjectRequest.MAX_KEY_BYTES
+            + " bytes, or a part that starts with "
+            + ObjectVersion.RESERVED
+            + ": "
+            + remedy);
   }
 
   /** Refuses a directory whose files would be too far from their bucket to get versions. */
@@ -106,7 +137,7 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
   }
 
   void requireFolderKey() {
-    if (FileNames.toBytes(String.join("/", names) + "/").length > ObjectRequest.MAX_KEY_BYTES) {
+    if (!isValidFolder()) {
       throw refusal(
           "its files could not have versions, because their keys would have more than "
               + ObjectRequest.MAX_KEY_BYTES
@@ -197,6 +228,12 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
     }
   }
 
+  private String shownKey() {
+    return names.size() <= SHOWN_PARTS || fits("")
+        ? String.join("/", names)
+        : ".../" + String.join("/", names.subList(names.size() - SHOWN_PARTS, names.size()));
+  }
+
   Refusal refusal(String problem) {
     return refusal(ErrorReason.VERSIONED, problem);
   }
@@ -206,8 +243,6 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
         ErrorCode.PERMISSION,
         reason,
         "",
-        Inodes.path(c, bucket, String.join("/", names))
-            + ": is in a bucket with versioning, and "
-            + problem);
+        Inodes.path(c, bucket, shownKey()) + ": is in a bucket with versioning, and " + problem);
   }
 }

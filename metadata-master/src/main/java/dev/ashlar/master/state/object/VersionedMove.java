@@ -43,7 +43,7 @@ public final class VersionedMove {
       return;
     }
 
-    if (moved.isDirectory() && moved.size() > 0) {
+    if (moved.isDirectory() && moved.size() > 0 && (to != null || either.isValidFolder())) {
       throw needsCopy(
           either,
           from != null
@@ -81,6 +81,9 @@ public final class VersionedMove {
    * @param plainMove removes any entry that is left at the new name, and moves the old one there
    */
   public void run(DirectoryEntries entries, Runnable plainMove) {
+    if (to != null) {
+      to.requireRecoverable(c.entry(rename.newParent(), rename.newName()));
+    }
     boolean leavesVersion = leavesVersion();
     Map<String, byte[]> xattrs = Map.of();
     if (from != null && leavesVersion) {
