@@ -343,15 +343,17 @@ public final class Snapshots {
 
   /**
    * Takes a snapshot that expires by itself, and that only this user and the superuser can read.
-   * The amounts tell the runs of a routine job from a mistake. Fails with TOO_LARGE if the cluster
-   * cannot keep it.
+   * The job and the amounts tell the runs of a routine job from a mistake. Fails with TOO_LARGE if
+   * the cluster cannot keep it.
    *
    * @param prefix starts its name, which ends with the time
    * @param deletedEntries the number of entries that the caller is about to delete
    * @param lostBytes the length of the files that the caller is about to delete or replace
+   * @param job is equal for the runs of one job; 0 if no later snapshot may displace this one
    */
   public Snapshot createSafetySnapshot(
-      long directory, String prefix, long deletedEntries, long lostBytes) throws AshlarException {
+      long directory, String prefix, long deletedEntries, long lostBytes, long job)
+      throws AshlarException {
     List<String> taken = new ArrayList<>();
     while (true) {
       String name = SnapshotNames.unused(prefix, services.world().wallMs(), taken);
@@ -362,7 +364,8 @@ public final class Snapshots {
               services.world().secure().nextLong(),
               services.config().uid(),
               deletedEntries,
-              lostBytes);
+              lostBytes,
+              job);
       TreeReply.SnapshotPage page =
           Calls.orNull(
               () -> masters().submit(command, TreeReply.SnapshotPage.class), ErrorCode.EXISTS);

@@ -347,7 +347,7 @@ public final class Restorer {
     // Its effect is unknown, and restores are no routine.
     Snapshot taken =
         Calls.orNull(
-            () -> fs.snapshots().createSafetySnapshot(snapshot.directory(), SAFETY_PREFIX, 0, 0),
+            () -> fs.snapshots().createSafetySnapshot(snapshot.directory(), SAFETY_PREFIX, 0, 0, 0),
             ErrorCode.TOO_LARGE);
     return taken == null ? takeSafety() : taken;
   }

@@ -128,7 +128,7 @@ public record RemovalSafeguard(
         bytes += attr.isDirectory() ? 0 : attr.size();
       }
     }
-    return SafetySnapshot.take(fs, parent.inode, parent.path, "rm", entries, bytes);
+    return SafetySnapshot.take(fs, in, parent.inode, parent.path, "rm", entries, bytes);
   }
 
   private boolean accepts(String obstacle) throws IOException {

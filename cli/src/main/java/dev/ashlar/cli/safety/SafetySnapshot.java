@@ -27,12 +27,20 @@ public record SafetySnapshot(AshlarFileSystem fs, String path, TreeReply.Snapsho
    * @see Snapshots#createSafetySnapshot
    */
   public static SafetySnapshot take(
-      AshlarFileSystem fs, long directory, String path, String command, long entries, long bytes)
+      AshlarFileSystem fs,
+      Invocation in,
+      long directory,
+      String path,
+      String command,
+      long entries,
+      long bytes)
       throws AshlarException {
     return new SafetySnapshot(
         fs,
         path,
-        fs.snapshots().createSafetySnapshot(directory, "before-" + command + "-", entries, bytes));
+        fs.snapshots()
+            .createSafetySnapshot(
+                directory, "before-" + command + "-", entries, bytes, JobIdentity.of(command, in)));
   }
 
   /** Throws unless a failure of {@link #take} would recur. A later run then gets its snapshot. */

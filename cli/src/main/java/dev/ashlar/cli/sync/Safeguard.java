@@ -198,7 +198,7 @@ public final class Safeguard implements AutoCloseable {
       Node top = scope.directory;
       snapshot =
           SafetySnapshot.take(
-              fs, top.attr().inode(), top.path(), "sync", deleted.entries(), lost.bytes());
+              fs, in, top.attr().inode(), top.path(), "sync", deleted.entries(), lost.bytes());
     } catch (AshlarException e) {
       SafetySnapshot.requireLasting(e);
       obstacle = e;

@@ -160,7 +160,8 @@ public record UserRestore(
 
   private Snapshot keepPresent(Node directory) throws IOException {
     try {
-      return SafetySnapshot.take(fs, directory.attr().inode(), directory.path(), "restore", 0, 0)
+      return SafetySnapshot.take(
+              fs, in, directory.attr().inode(), directory.path(), "restore", 0, 0)
           .snapshot();
     } catch (AshlarException e) {
       throw new FailedException(

@@ -42,7 +42,7 @@ class SafetySnapshotExpiryTest {
     metadata.proposeAndWait(new ContentLogCommand.CountUsage());
     submit(new Command.OpenSession("test"));
     for (String name : List.of("first", "second", "third")) {
-      submit(new TreeCommand.CreateSafetySnapshot(Attr.ROOT, name, 1, 0, 0, 0));
+      submit(new TreeCommand.CreateSafetySnapshot(Attr.ROOT, name, 1, 0, 0, 0, 7));
     }
     nowMs = metadata.read(t -> SnapshotRow.newestBefore(t, Long.MAX_VALUE).createdNs()) / 1_000_000;
   }
@@ -127,9 +127,9 @@ class SafetySnapshotExpiryTest {
 
   @Test
   void shortageTakesFromARoutineJobBeforeAMistake() throws AshlarException {
-    submit(new TreeCommand.CreateSafetySnapshot(Attr.ROOT, "slip", 1, 0, 30, 1 << 30));
+    submit(new TreeCommand.CreateSafetySnapshot(Attr.ROOT, "slip", 1, 0, 30, 1 << 30, 7));
     for (int i = 0; i < 4; i++) {
-      submit(new TreeCommand.CreateSafetySnapshot(Attr.ROOT, "run" + i, 1, 0, 1, 1 << 28));
+      submit(new TreeCommand.CreateSafetySnapshot(Attr.ROOT, "run" + i, 1, 0, 1, 1 << 28, 7));
       retain(4 + i, 1 << 28);
     }
     retain(3, 1 << 30);

@@ -33,6 +33,7 @@ import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.function.Supplier;
@@ -44,6 +45,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 class SafetySnapshotsTest {
   private static final Caller ALICE = new Caller("alice", 1000, 100, "/", "");
   private static final Caller BOB = new Caller("bob", 1001, 100, "/", "");
+
+  private static final long JOB = 7;
 
   private final ExtentWorld x = new ExtentWorld(new MemoryStore());
   private final StateFixture w = x.w;
@@ -57,7 +60,7 @@ class SafetySnapshotsTest {
   private long take(long directory, String name) {
     return x.ask(
             TreeReply.SnapshotPage.class,
-            new TreeCommand.CreateSafetySnapshot(directory, name, 1, 0, 0, 0))
+            new TreeCommand.CreateSafetySnapshot(directory, name, 1, 0, 0, 0, 7))
         .snapshots()
         .getFirst()
         .id();
@@ -102,9 +105,13 @@ class SafetySnapshotsTest {
   }
 
   private long run(long directory, long entries, long bytes) {
+    return run(JOB, directory, entries, bytes);
+  }
+
+  private long run(long job, long directory, long entries, long bytes) {
     w.nowNs += 60_000_000_000L;
     var command =
-        new TreeCommand.CreateSafetySnapshot(directory, "run" + w.nowNs, 1, 0, entries, bytes);
+        new TreeCommand.CreateSafetySnapshot(directory, "run" + w.nowNs, 1, 0, entries, bytes, job);
     return x.ask(TreeReply.SnapshotPage.class, command).snapshots().getFirst().id();
   }
 
@@ -127,7 +134,39 @@ class SafetySnapshotsTest {
   }
 
   @Test
-  void mistakeThatResemblesTheJobKeepsASnapshotFromShortlyBefore() {
+  void routineJobDoesNotDisplaceAnotherCommandThatDeletesAsMuch() {
+    List<Long> slips = new ArrayList<>();
+    for (int i = 0; i < 300; i++) {
+      assertTrue(exists(run(home, 5, 100)));
+      if (i % 20 == 10) { // also several of one command, and some of no known command
+        slips.add(run(i < 100 ? 0 : i < 200 ? JOB + 1 : JOB + i, home, 5, 100));
+      }
+    }
+    assertEquals(slips, slips.stream().filter(this::exists).toList());
+  }
+
+  @Test
+  void routineJobDisplacesOnlyItsOwnEvenIfAnotherSeriesIsLonger() {
+    List<Long> others = new ArrayList<>();
+    for (int i = 0; i < 50; i++) {
+      others.add(run(JOB + 1, home, 5, 100));
+    }
+    for (int i = 0; i < 50; i++) {
+      var _ = run(home, 5, 100);
+    }
+    assertEquals(others, others.stream().filter(this::exists).toList());
+  }
+
+  @Test
+  void mistakeStillGetsItsSnapshotAtTheExpenseOfARoutineJob() {
+    for (int i = 0; i < SafetyLimits.MAX_PER_TAKER_AND_DIRECTORY; i++) {
+      var _ = run(home, 5, 100);
+    }
+    assertTrue(exists(run(JOB + 1, home, 5, 100)));
+  }
+
+  @Test
+  void oneOfManyEqualRunsKeepsASnapshotFromShortlyBefore() {
     for (int i = 0; i < 640; i++) {
       var _ = run(home, 5, 100);
     }
@@ -158,7 +197,8 @@ class SafetySnapshotsTest {
       var _ = run(home, 1L << 2 * (i % 8), 1L << 2 * (i / 8));
     }
     refused(
-        ErrorCode.TOO_LARGE, w.ask(new TreeCommand.CreateSafetySnapshot(home, "more", 1, 0, 1, 1)));
+        ErrorCode.TOO_LARGE,
+        w.ask(new TreeCommand.CreateSafetySnapshot(home, "more", 1, 0, 1, 1, 7)));
   }
 
   private Message as(Caller caller, Command command) {
@@ -184,17 +224,17 @@ class SafetySnapshotsTest {
     long file = w.touch(shared, "secret");
     refused(
         ErrorCode.PERMISSION,
-        as(ALICE, new TreeCommand.CreateSafetySnapshot(home, "s", 1, 0, 1, 1)));
+        as(ALICE, new TreeCommand.CreateSafetySnapshot(home, "s", 1, 0, 1, 1, 7)));
     var page =
         (TreeReply.SnapshotPage)
-            as(ALICE, new TreeCommand.CreateSafetySnapshot(shared, "s", 1, BOB.uid(), 1, 1));
+            as(ALICE, new TreeCommand.CreateSafetySnapshot(shared, "s", 1, BOB.uid(), 1, 1, 7));
     long frozen = SnapshotIds.of(SnapshotIds.slot(page.snapshots().getFirst().root()), file);
     assertTrue(mayRead(BOB, file) && mayRead(ALICE, frozen));
     assertFalse(mayRead(BOB, frozen));
     refused(ErrorCode.PERMISSION, as(BOB, new TreeCommand.DeleteSnapshot(shared, "s")));
     refused(ErrorCode.PERMISSION, as(ALICE, new TreeCommand.HoldSnapshot(shared, "s", "me", "")));
     for (int i = 0; i < 70; i++) {
-      var _ = as(BOB, new TreeCommand.CreateSafetySnapshot(shared, "b" + i, 1, 0, 1, 1));
+      var _ = as(BOB, new TreeCommand.CreateSafetySnapshot(shared, "b" + i, 1, 0, 1, 1, 7));
     }
     done(as(ALICE, new TreeCommand.DeleteSnapshot(shared, "s")));
 
@@ -210,7 +250,7 @@ class SafetySnapshotsTest {
     long box = StateFixture.attr(w.ask(new Command.Mkdir(home, "box", 01733, 0, 0))).inode();
     refused(
         ErrorCode.PERMISSION,
-        as(ALICE, new TreeCommand.CreateSafetySnapshot(box, "s", 1, 0, 1, 1)));
+        as(ALICE, new TreeCommand.CreateSafetySnapshot(box, "s", 1, 0, 1, 1, 7)));
   }
 
   @Test
@@ -226,7 +266,7 @@ class SafetySnapshotsTest {
     try (StateFixture old = new StateFixture(new MemoryStore(), "rs-2-1", 7).withGroup()) {
       var page =
           (TreeReply.SnapshotPage)
-              old.ask(new TreeCommand.CreateSafetySnapshot(Attr.ROOT, "s", 1, 0, 0, 0));
+              old.ask(new TreeCommand.CreateSafetySnapshot(Attr.ROOT, "s", 1, 0, 0, 0, 7));
       long root = page.snapshots().getFirst().root();
       Supplier<Boolean> open = () -> old.tables(t -> new Permissions(t, BOB).mayRead(root));
       assertTrue(open.get());
@@ -284,11 +324,12 @@ class SafetySnapshotsTest {
   void storedFormsKeepTheirMeaning() {
     HexFormat hex = HexFormat.of();
     assertEquals(
-        List.of("020204", "de2f070201730406080a", "df2f03020204"),
+        List.of("020204", "de2f080201730406080a0c", "df2f03020204"),
         List.of(
             hex.formatHex(RecordCodec.encode(new SafetySnapshots.Row(1, 2))),
             hex.formatHex(
-                RecordCodec.encodeTagged(new TreeCommand.CreateSafetySnapshot(1, "s", 2, 3, 4, 5))),
+                RecordCodec.encodeTagged(
+                    new TreeCommand.CreateSafetySnapshot(1, "s", 2, 3, 4, 5, 6))),
             hex.formatHex(
                 RecordCodec.encodeTagged(
                     new ContentLogCommand.DropSafetySnapshots(new long[] {1, 2})))));
@@ -300,7 +341,7 @@ class SafetySnapshotsTest {
     long file = w.touch(shared, "secret");
     var page =
         (TreeReply.SnapshotPage)
-            as(ALICE, new TreeCommand.CreateSafetySnapshot(shared, "s", 1, 0, 1, 1));
+            as(ALICE, new TreeCommand.CreateSafetySnapshot(shared, "s", 1, 0, 1, 1, 7));
     long id = page.snapshots().getFirst().id();
     done(w.ask(new Command.Unlink(shared, "secret")));
     var _ = take(home, "above");

@@ -35,10 +35,17 @@ public sealed interface TreeCommand extends Command.Extension {
    * @param uid its owner, who alone can read it, apart from the superuser
    * @param deletedEntries the number of entries that the sender is about to delete
    * @param lostBytes the length of the files that it is about to delete or replace
+   * @param job is equal for the runs of one command line; 0 for a run that is never routine
    */
   @Tag(6110)
   record CreateSafetySnapshot(
-      long directory, String name, long guid, int uid, long deletedEntries, long lostBytes)
+      long directory,
+      String name,
+      long guid,
+      int uid,
+      long deletedEntries,
+      long lostBytes,
+      long job)
       implements TreeCommand {
     /**
      * The ordinary command with the same fields.

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param omitsVolumes whether the snapshot lacks the directory of the volumes, whose overwritten
  *     blocks it would otherwise keep
  * @param formerPath empty while the snapshot's directory exists; then the path that it had last
+ * @param job is equal for the runs of one command line; 0 for a run that is never routine
  */
 public record SafetyDetails(
     int uid,
@@ -23,11 +24,12 @@ public record SafetyDetails(
     long deletedEntries,
     long lostBytes,
     boolean omitsVolumes,
-    String formerPath) {
-  private static final SafetyDetails OF_LEVEL_7 = new SafetyDetails(0, "", 0, 0, false, "");
+    String formerPath,
+    long job) {
+  private static final SafetyDetails OF_LEVEL_7 = new SafetyDetails(0, "", 0, 0, false, "", 0);
 
   public SafetyDetails withFormerPath(String path) {
-    return new SafetyDetails(uid, taker, deletedEntries, lostBytes, omitsVolumes, path);
+    return new SafetyDetails(uid, taker, deletedEntries, lostBytes, omitsVolumes, path, job);
   }
 
   /** Returns null unless the snapshot has outlived its directory. */

@@ -18,10 +18,10 @@ import java.util.stream.Stream;
 /**
  * Keeps the number of {@link SafetySnapshots} within its limits, at the expense of routine jobs.
  *
- * <p>A <em>series</em> is a set of snapshots for which the same credentials have deleted similar
- * amounts. Only the longest series gives one up, so the snapshot of an unusual run stays. A series
- * is thinned where it is densest, and keeps its oldest and its newest members. A mistake that
- * resembles the runs of a job may thus lose its own snapshot, but one from shortly before remains.
+ * <p>A <em>series</em> is a set of snapshots for which the same credentials have run the same
+ * command line, and deleted similar amounts. Only a series gives one up, so the snapshot of another
+ * command or of an unusual run stays. A job that has a series displaces no other. A series is
+ * thinned where it is densest, and keeps its oldest and its newest members.
  */
 public record SafetyLimits(Tables t) {
   /** For one name of limited credentials, or for all credentials without limits together. */
@@ -39,6 +39,7 @@ public record SafetyLimits(Tables t) {
     Series series(boolean byDirectory) {
       return new Series(
           details.taker(),
+          details.job(),
           byDirectory ? snapshot.directory() : 0,
           magnitude(details.deletedEntries()),
           magnitude(details.lostBytes()));
@@ -50,12 +51,12 @@ public record SafetyLimits(Tables t) {
     }
   }
 
-  private record Series(String taker, long directory, int entries, int bytes) {}
+  private record Series(String taker, long job, long directory, int entries, int bytes) {}
 
   private record Limit(int max, String scope, Predicate<Run> covers) {}
 
   /** Returns the id of the snapshot that a new one displaces, or 0 if there is room. */
-  long makeRoom(long directory, String taker) {
+  long makeRoom(long directory, String taker, long job) {
     List<SafetySnapshots.Row> rows = SafetySnapshots.all(t);
     if (rows.size() < MAX_PER_TAKER_AND_DIRECTORY) {
       return 0;
@@ -84,12 +85,14 @@ public record SafetyLimits(Tables t) {
             .filter(run -> reached.stream().allMatch(limit -> limit.covers.test(run)))
             .filter(run -> SafetySnapshots.isRemovable(t, run.row))
             .toList();
+    Comparator<List<Run>> ownThenLongest =
+        Comparator.<List<Run>, Boolean>comparing(series -> series.getFirst().details.job() == job)
+            .thenComparingInt(List::size);
     // A job may also work in another directory each time.
     List<Run> series =
         Stream.of(true, false)
-            .flatMap(byDirectory ->
-                series(candidates, byDirectory).max(Comparator.comparingInt(List::size)).stream())
-            .findFirst()
+            .flatMap(byDirectory -> series(candidates, byDirectory))
+            .max(ownThenLongest)
             .orElseThrow(() ->
                 new Refusal(
                     ErrorCode.TOO_LARGE,
@@ -121,6 +124,7 @@ public record SafetyLimits(Tables t) {
 
   private static Stream<List<Run>> series(List<Run> runs, boolean byDirectory) {
     return runs.stream()
+        .filter(run -> run.details.job() != 0)
         .collect(
             Collectors.groupingBy(
                 run -> run.series(byDirectory), LinkedHashMap::new, Collectors.toList()))

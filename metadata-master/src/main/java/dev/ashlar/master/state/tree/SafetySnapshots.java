@@ -118,7 +118,7 @@ public record SafetySnapshots(Changes c) {
     }
     Caller caller = c.caller();
     String taker = caller != null && caller.isRestricted() ? caller.name() : "";
-    long displaced = new SafetyLimits(c).makeRoom(m.directory(), taker);
+    long displaced = new SafetyLimits(c).makeRoom(m.directory(), taker, m.job());
     Message reply = createRow(m, 0);
     if (reply instanceof TreeReply.SnapshotPage page) {
       c.put(
@@ -129,7 +129,8 @@ public record SafetySnapshots(Changes c) {
               m.deletedEntries(),
               m.lostBytes(),
               m.directory() == Attr.ROOT,
-              ""));
+              "",
+              m.job()));
       drop(displaced);
     }
     return reply;
