@@ -45,7 +45,8 @@ public final class DiskCommand extends LifecycleCommand {
         "ashlar disk fail host1:/dev/sdb",
         "ashlar disk clear 7c6a8272",
         "ashlar disk resume 7c6a8272",
-        "ashlar disk remove server-3:/data/2");
+        "ashlar disk remove server-3:/data/2",
+        "ashlar disk erase /dev/sdb");
     this.hostActions = hostActions;
   }
 

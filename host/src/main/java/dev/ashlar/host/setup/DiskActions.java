@@ -68,7 +68,8 @@ public final class DiskActions {
             "replace DISK NEW",
             "replace a disk of this host: add NEW, move or rebuild the data of DISK, then remove and unmount DISK",
             in -> change(in, in.operands().getFirst(), in.operands().subList(1, 2)),
-            Plan.DRY_RUN));
+            Plan.DRY_RUN),
+        new DiskErasure(host).action());
   }
 
   private void change(Invocation in, @Nullable String replaced, List<String> added)

@@ -225,6 +225,17 @@ final class FakeMachine implements Machine {
         }
       }
       case "fallocate" -> effect(command.toString());
+      case "blockdev" -> {
+        return output((9L << 30) + "\n");
+      }
+      case "blkdiscard" -> {
+        effect(command.toString());
+        assertFalse(all("mount").containsValue(last), "in use");
+        facts.put("zeros " + last + " " + option(command, "offset"), option(command, "length"));
+        if (option(command, "offset").equals("0")) {
+          facts.remove("signature " + last);
+        }
+      }
       case "umount" -> { // of a probe
         LocalFiles.delete(Path.of(last));
         facts.remove("mount " + last);

@@ -182,6 +182,48 @@ class InterruptedPlansTest {
   }
 
   @Test
+  void erasureOverwritesOnlyADeviceThatNothingNeeds() throws Exception {
+    joinFourHosts(false);
+    Path old = host.requireServer(machine.terminal).disks().getFirst().path();
+    refusesErasure("/dev/sdb --yes", "is in use");
+    refusesErasure("/dev/sdd --yes", "no device that Ashlar has formatted");
+    machine.runAshlar("disk replace /dev/sdb /dev/sdc");
+    refusesErasure("/dev/sdb", "--yes");
+    machine.facts.put("away", "");
+    refusesErasure("/dev/sdb --yes", "may have a copy");
+    machine.facts.remove("away");
+    machine.facts.put("disk h1 " + old, "active");
+    refusesErasure("/dev/sdb --yes", "is still the disk");
+    machine.facts.put("disk h1 " + old, "removed");
+
+    machine.killAfter(3);
+    assertThrows(FakeMachine.Killed.class, () -> machine.runAshlar("disk erase /dev/sdb --yes"));
+    machine.runAshlar("disk erase /dev/sdb --yes");
+    long end = 0;
+    Map<String, String> zeros = machine.all("zeros " + host.path("/dev/sdb"));
+    while (zeros.containsKey(Long.toString(end))) {
+      end += Long.parseLong(zeros.get(Long.toString(end)));
+    }
+    assertEquals(9L << 30, end);
+  }
+
+  @Test
+  void erasureStopsWhenItsNamePassesToAnotherDrive() throws Exception {
+    joinFourHosts(false);
+    machine.runAshlar("disk replace /dev/sdb /dev/sdc");
+    String signature = "signature " + host.path("/dev/sdb");
+    machine.beforeEffect = _ -> machine.facts.put(signature, "xfs,1234,photos");
+    refusesErasure("/dev/sdb --yes", "another disk now");
+  }
+
+  private void refusesErasure(String arguments, String reason) {
+    var refusal =
+        assertThrows(FailedException.class, () -> machine.runAshlar("disk erase " + arguments));
+    assertTrue(refusal.getMessage().contains(reason), refusal::getMessage);
+    assertEquals(Map.of(), machine.all("zeros"));
+  }
+
+  @Test
   void diskToReplaceCanBeNamedByItsSerialNumber() throws Exception {
     joinFourHosts(false);
     Path old = host.requireServer(machine.terminal).disks().getFirst().path();

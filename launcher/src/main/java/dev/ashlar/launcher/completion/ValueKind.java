@@ -43,7 +43,7 @@ enum ValueKind {
       case "volume snapshot" -> NEW_VOLUME_SNAPSHOT;
       case "volume create", "masters add", "s3 key create", "s3 bucket create" -> NONE;
       case "volume import" -> index == 0 ? LOCAL_FILE : NONE;
-      case "disk add" -> LOCAL_FILE;
+      case "disk add", "disk erase" -> LOCAL_FILE;
       case "disk replace" -> index == 0 ? DISK : LOCAL_FILE;
       default ->
           ofPlaceholder(

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  *
  * <p>A <em>series</em> is a set of snapshots for which the same credentials have run the same
  * command line, and deleted similar amounts. Only a series gives one up, so the snapshot of another
- * command or of an unusual run stays. A job that has a series displaces no other. A series is
+ * command or of an unusual run stays. A job with a long series displaces no other. A series is
  * thinned where it is densest, and keeps its oldest and its newest members.
  */
 public record SafetyLimits(Tables t) {
@@ -86,7 +86,8 @@ public record SafetyLimits(Tables t) {
             .filter(run -> SafetySnapshots.isRemovable(t, run.row))
             .toList();
     Comparator<List<Run>> ownThenLongest =
-        Comparator.<List<Run>, Boolean>comparing(series -> series.getFirst().details.job() == job)
+        Comparator.<List<Run>, Boolean>comparing(
+                series -> series.size() > NEWEST_KEPT && series.getFirst().details.job() == job)
             .thenComparingInt(List::size);
     // A job may also work in another directory each time.
     List<Run> series =
