@@ -3,6 +3,7 @@ package dev.ashlar.bench;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -28,7 +29,7 @@ final class TrackedVolume implements AutoCloseable {
    * @param tags the number of the write that each block has; this object updates them
    */
   TrackedVolume(Volumes volumes, VolumeName name, int[] tags) throws IOException {
-    volume = volumes.attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES);
+    volume = volumes.attach(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES);
     this.tags = tags;
   }
 
@@ -70,7 +71,8 @@ final class TrackedVolume implements AutoCloseable {
 
   /** Reads a volume or snapshot in order, and fails unless it has these numbers. */
   static void scan(Volumes volumes, VolumeName name, int[] tags) throws IOException {
-    try (AttachedVolume volume = volumes.attachReadOnly(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+    try (AttachedVolume volume =
+        volumes.attachReadOnly(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       for (int first = 0; first < tags.length; first += REQUEST_BLOCKS) {
         int count = Math.min(REQUEST_BLOCKS, tags.length - first);
         ByteBuffer data = ByteBuffer.allocate(count * BLOCK_BYTES);

@@ -4,6 +4,7 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -54,7 +55,7 @@ public class VolumeBenchmark {
         new Volumes(cluster.files(), RealWorld.INSTANCE, "ashlar bench", Duration.ofMinutes(1));
     VolumeName name = VolumeName.parse(UUID.randomUUID().toString());
     volumes.create(name, (long) volumeMib * MIB, cluster.policy);
-    try (AttachedVolume filling = volumes.attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+    try (AttachedVolume filling = volumes.attach(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       ByteBuffer content = ClusterState.randomBytes(MIB);
       for (long offset = 0; offset < filling.size(); offset += MIB) {
         filling.write(offset, content.clear());
@@ -62,7 +63,7 @@ public class VolumeBenchmark {
       filling.flush();
     }
     // Attached again, so that no read is served from the write buffer.
-    volume = volumes.attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES);
+    volume = volumes.attach(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES);
     cluster.closeAtEnd(volume);
     buffer = ClusterState.randomBytes(bytes);
   }

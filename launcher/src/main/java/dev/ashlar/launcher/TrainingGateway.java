@@ -11,6 +11,7 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -36,11 +37,12 @@ final class TrainingGateway {
       Volumes volumes = new Volumes(files, RealWorld.INSTANCE, AotTraining.COMMAND, TIMEOUT);
       VolumeName name = VolumeName.parse(VOLUME);
       volumes.create(name, SIZE, "");
-      try (AttachedVolume volume = volumes.attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+      try (AttachedVolume volume = volumes.attach(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
         volume.write(0, ByteBuffer.allocate(SIZE));
       }
       VolumeExports exports =
-          new VolumeExports(volumes, false, Volumes.DEFAULT_MEMORY_BYTES, CacheMode.WRITETHROUGH);
+          new VolumeExports(
+              volumes, false, VolumeConfig.DEFAULT_MEMORY_BYTES, CacheMode.WRITETHROUGH);
       try (NbdServer server =
               NbdServer.start(
                   new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), exports, TIMEOUT);

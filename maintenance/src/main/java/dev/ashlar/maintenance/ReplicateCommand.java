@@ -41,6 +41,7 @@ import dev.ashlar.replication.internal.JobSettings;
 import dev.ashlar.replication.internal.Promotion;
 import dev.ashlar.replication.internal.ReplicationJob;
 import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.VolumeReplica;
 import dev.ashlar.volume.Volumes;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -315,12 +316,14 @@ public final class ReplicateCommand extends DescribedCommand {
       throws AshlarException {
     Replica replica =
         in.has("volume")
-            ? new Volumes(
+            ? new VolumeReplica(
+                new Volumes(
                     fs,
                     RealWorld.INSTANCE,
                     "ashlar replicate (pid " + ProcessHandle.current().pid() + ")",
-                    IO_TIMEOUT)
-                .replica(new VolumeName(name, ""), notices)
+                    IO_TIMEOUT),
+                new VolumeName(name, ""),
+                notices)
             : new DirectoryReplica(fs, RealWorld.INSTANCE, name, notices);
     ClusterStatus status = fs.admin().status();
     return new ReplicationJob.Side(
@@ -343,7 +346,7 @@ public final class ReplicateCommand extends DescribedCommand {
   private static String checked(Invocation in, String name) throws UsageException {
     try {
       if (in.has("volume")) {
-        Volumes.requireKind(VolumeName.parse(name), false);
+        VolumeName.parse(name).requireVolume();
         return name;
       }
     } catch (AshlarException e) {

@@ -10,7 +10,6 @@ import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.protocol.internal.names.OutgrownPolicies;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.internal.text.ShellWords;
@@ -153,7 +152,7 @@ final class Catalog {
 
   /** The directory that has the log of a snapshot, which must be the volume's own. */
   long directoryOf(VolumeName snapshot) throws AshlarException {
-    Volumes.requireKind(snapshot, true);
+    snapshot.requireSnapshot();
     if (SnapshotIds.isFrozen(get(snapshot).inode())) {
       throw new AshlarException(
           ErrorCode.INVALID,
@@ -348,6 +347,18 @@ final class Catalog {
         : Optional.of(token.map(WriterToken::process).orElse("a client") + " on " + host.get());
   }
 
+  /** The token of the latest writer of a log; an empty one if there was none. */
+  WriterToken writerToken(long inode) throws AshlarException {
+    return WriterToken.parse(attribute(inode, WRITER).orElse(""));
+  }
+
+  /** Ends the lease of a log. Returns false if the log no longer has the holder's token. */
+  boolean tryBreakLease(long inode, WriterToken holder) throws AshlarException {
+    byte[] expected = holder.toString().getBytes(StandardCharsets.UTF_8);
+    return Calls.attempt(
+        () -> fs.internal().breakLease(inode, WRITER, expected), ErrorCode.CONFLICT);
+  }
+
   long requestedSize(long inode) throws AshlarException {
     return attribute(inode, GROW_TO).map(Long::parseLong).orElse(0L);
   }
@@ -401,23 +412,22 @@ final class Catalog {
     return present;
   }
 
-  /** Gives a log that replaces another the attributes that belong to the volume. */
-  void passOn(long old, long successor) throws AshlarException {
-    for (String name : List.of(ORIGIN, MANAGER, RENAMED_FROM, OutgrownPolicies.CHOSEN_XATTR)) {
-      Optional<String> value = attribute(old, name);
-      if (value.isPresent()) {
-        setAttribute(successor, name, value.get());
-      }
-    }
-    new SharedLog(this, old).passOn(successor);
-  }
-
   Optional<String> attribute(long inode, String name) throws AshlarException {
     return ifPresent(() -> new String(fs.getxattr(inode, name), StandardCharsets.UTF_8));
   }
 
   void setAttribute(long inode, String name, String value) throws AshlarException {
     fs.setxattr(inode, name, value.getBytes(StandardCharsets.UTF_8), false, false);
+  }
+
+  /** Copies those of some attributes that a log has to another log. */
+  void copyAttributes(long from, long to, List<String> names) throws AshlarException {
+    for (String name : names) {
+      Optional<String> value = attribute(from, name);
+      if (value.isPresent()) {
+        setAttribute(to, name, value.get());
+      }
+    }
   }
 
   void removeAttribute(long inode, String name) throws AshlarException {

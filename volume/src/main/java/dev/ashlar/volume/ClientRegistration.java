@@ -41,7 +41,7 @@ final class ClientRegistration implements AutoCloseable {
   private boolean closed;
 
   /**
-   * @param attachment see {@link VolumeHost#connectMapping}
+   * @param attachment the inode of a file whose removal detaches the writer; 0 for none
    */
   ClientRegistration(Attacher attacher, long inode, boolean writable, long attachment)
       throws AshlarException {
@@ -49,9 +49,10 @@ final class ClientRegistration implements AutoCloseable {
     this.writable = writable;
     catalog = attacher.catalog();
     this.inode = inode;
-    endpoint = attacher.endpoint();
-    String process = SafeText.of(attacher.process());
-    token = new WriterToken(catalog.newToken(), endpoint.detail(), process).toString();
+    endpoint = attacher.writer().endpoint();
+    String process = SafeText.of(attacher.writer().process());
+    WriterId id = new WriterId(WriterId.Kind.ORDINARY, "", catalog.newToken());
+    token = new WriterToken(id, endpoint.detail(), process).toString();
     Credentials credentials = catalog.fs.credentials();
     long range =
         (credentials != null && credentials.identity().readOnly()) || SnapshotIds.isFrozen(inode)

@@ -23,8 +23,13 @@ import org.jspecify.annotations.Nullable;
  * redundancy. It also moves a volume that no gateway has attached onto its new base, which the
  * volume's writer would otherwise do.
  */
-record DetachedVolumes(Catalog catalog, Attacher attacher, VolumeCensus census)
+record DetachedVolumes(Catalog catalog, LeaseAcquirer leases, VolumeCensus census)
     implements StoreKeeper.Cluster {
+  static final long MEMORY_BYTES = 16 << 20;
+
+  /** Enough for the log of a crashed gateway with the default memory. */
+  static final long MAX_REPLAY_BYTES = 128 << 20;
+
   private static final Duration SLICE = Duration.ofSeconds(1);
 
   @Override
@@ -76,12 +81,12 @@ record DetachedVolumes(Catalog catalog, Attacher attacher, VolumeCensus census)
         VolumeConfig.standard(
             catalog.world,
             reserveBytes(Policy.parse(entry.file.policy())),
-            () -> VolumeReclaimer.MEMORY_BYTES,
+            () -> MEMORY_BYTES,
             () -> {});
     try (PinnedLog trial = catalog.pin(entry.name, inode)) {
-      var _ = Volume.openReadOnly(trial, config, VolumeReclaimer.MAX_REPLAY_BYTES);
+      var _ = Volume.openReadOnly(trial, config, MAX_REPLAY_BYTES);
     }
-    try (LeasedLog log = attacher.tryLease(entry.name, inode).orElse(null)) {
+    try (LeasedLog log = leases.tryAcquire(entry.name, inode).orElse(null)) {
       if (log == null || log.size() != head.bytes()) {
         return StoreKeeper.Update.WAITING;
       }

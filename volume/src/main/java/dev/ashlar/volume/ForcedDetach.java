@@ -15,7 +15,7 @@ record ForcedDetach(Catalog catalog) {
     fence(name, this::setAttributes);
   }
 
-  /** See {@link Volumes#detachByForce(VolumeName, long, String, long)}. */
+  /** Also removes, in the same change, the link that stands for the writer's right. */
   void run(VolumeName name, Command.Unlink link, long linkInode) throws AshlarException {
     fence(
         name,
@@ -36,7 +36,7 @@ record ForcedDetach(Catalog catalog) {
 
   /** No step after {@code change} can affect a later writer, however long this process pauses. */
   private void fence(VolumeName name, AttributeChange change) throws AshlarException {
-    Volumes.requireKind(name, false);
+    name.requireVolume();
     long inode = catalog.get(name).inode();
     WriterToken marker = WriterToken.detached(catalog.newToken());
     List<String> clientLists = new ClientRegistry(catalog).writableEntries(inode);
@@ -53,10 +53,9 @@ record ForcedDetach(Catalog catalog) {
 
     // Until then, the old writer may serve reads that a successor's writes would make stale.
     Deadline trusted = new Deadline(catalog.world, LeasedLog.TOKEN_TRUST);
-    Deadline deadline = new Deadline(catalog.world, Attacher.TAKEOVER_WAIT);
-    while (catalog.fs.leaseHolder(inode).isPresent()
-        && LeasedLog.storedToken(catalog, inode).equals(marker)) {
-      if (trusted.expired() && marker.tryBreakLease(catalog, inode)) {
+    Deadline deadline = new Deadline(catalog.world, LeaseAcquirer.TAKEOVER_WAIT);
+    while (catalog.fs.leaseHolder(inode).isPresent() && catalog.writerToken(inode).equals(marker)) {
+      if (trusted.expired() && catalog.tryBreakLease(inode, marker)) {
         return;
       }
       if (!deadline.pause()) {
@@ -69,6 +68,6 @@ record ForcedDetach(Catalog catalog) {
 
   /** Whether no process has written a log since it was detached by force. */
   boolean hasHappened(long inode) throws AshlarException {
-    return LeasedLog.storedToken(catalog, inode).isDetached();
+    return catalog.writerToken(inode).isDetached();
   }
 }

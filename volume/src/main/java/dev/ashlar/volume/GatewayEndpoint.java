@@ -56,16 +56,10 @@ record GatewayEndpoint(String socket) {
   }
 
   /**
-   * Returns a {@link WriterToken#id} that starts with this endpoint. When the background job that
-   * cleans detached volumes writes a volume, its token keeps only the id of the previous writer.
-   * The prefix lets {@link #hasIssued} recognise the endpoint from that id alone.
+   * Whether a writer listened here. Its id says so even after the cleaner has replaced its token.
    */
-  String writerId(String random) {
-    return socket.isEmpty() ? random : socket + "." + random;
-  }
-
-  boolean hasIssued(String writerId) {
-    return !socket.isEmpty() && writerId.startsWith(socket + ".");
+  boolean hasIssued(WriterId writer) {
+    return !socket.isEmpty() && writer.endpoint().equals(socket);
   }
 
   /** The {@link WriterToken#detail} of this process. */

@@ -8,7 +8,9 @@ import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.WriteThrough;
 import dev.ashlar.volume.idle.ChangeFeed;
 import dev.ashlar.volume.memory.VolumeMemory;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -20,6 +22,26 @@ final class HostedVolume {
 
   /** A volume counts as busy for this long after a request. */
   private static final long BUSY_NS = 30_000_000_000L;
+
+  /** Connections that arrive this soon after a forced detach are taken for its old clients. */
+  static final Duration RECONNECT_WINDOW = Duration.ofSeconds(30);
+
+  /**
+   * What the volumes of one gateway share.
+   *
+   * @param writeThrough whether a change returns only once it is durable
+   * @param flushFailed is set when completed writes are dropped
+   */
+  record Gateway(
+      Volumes volumes, VolumeMemory memory, boolean writeThrough, AtomicBoolean flushFailed) {}
+
+  /**
+   * Connections with equal keys share a device.
+   *
+   * @param attachment the inode of a file whose removal detaches the writer; 0 for none
+   * @param claim the number of a movable mapping's claim; 0 for none
+   */
+  record Key(long inode, Mode mode, long attachment, long claim) {}
 
   enum Mode {
     WRITABLE,
@@ -39,7 +61,7 @@ final class HostedVolume {
   /** Guarded by the host's monitor. */
   int connections;
 
-  private final VolumeHost host;
+  private final Gateway gateway;
   private final Attacher attacher;
   private final VolumeName name;
   private final long inode;
@@ -58,18 +80,17 @@ final class HostedVolume {
       @Nullable SharedVolume shared,
       @Nullable AttachedVolume fixed) {}
 
-  HostedVolume(VolumeHost host, VolumeName name, VolumeHost.Key key) {
-    this.host = host;
+  HostedVolume(Gateway gateway, Attacher plain, VolumeName name, Key key) {
+    this.gateway = gateway;
     this.name = name;
     inode = key.inode();
     mode = key.mode();
     attachment = key.attachment();
-    Attacher plain = host.attacher();
     attacher =
         key.claim() == 0
             ? plain
-            : plain.claiming(new Claim(plain.catalog().fs, inode, key.claim()));
-    memory = host.memory.open();
+            : plain.as(plain.writer().claiming(new Claim(plain.catalog().fs, inode, key.claim())));
+    memory = gateway.memory.open();
     closing = attacher.catalog().world.signal();
     lastChangeNs = attacher.catalog().world.nanoTime() - BUSY_NS;
     var _ =
@@ -110,14 +131,14 @@ final class HostedVolume {
     ClientRegistration registration =
         new ClientRegistration(attacher, inode, mode.writes(), attachment);
     if (mode == Mode.FIXED) {
-      AttachedVolume fixed = host.volumes.attachReadOnly(name, memory);
+      AttachedVolume fixed = gateway.volumes.attachReadOnly(name, memory);
       opened = new Parts(registration, fixed, null, fixed);
     } else {
       SharedVolume shared =
           new SharedVolume(
               attacher, name, inode, memory, registration, revoked, mode == Mode.SHARED);
       BlockDevice device =
-          host.writeThrough ? new WriteThrough(shared, attacher.catalog().world) : shared;
+          gateway.writeThrough ? new WriteThrough(shared, attacher.catalog().world) : shared;
       opened = new Parts(registration, device, shared, null);
     }
     parts = opened;
@@ -218,7 +239,7 @@ final class HostedVolume {
             name.title()
                 + " was detached from this gateway by force. To write it again, use another gateway or connect"
                 + " again "
-                + VolumeHost.RECONNECT_WINDOW.toSeconds()
+                + RECONNECT_WINDOW.toSeconds()
                 + " seconds after the detach");
       }
       lastChangeNs = attacher.catalog().world.nanoTime();
@@ -249,8 +270,8 @@ final class HostedVolume {
           parts.shared.removeWritingClient();
         }
       } catch (AshlarException e) {
-        if (!host.writeThrough) { // otherwise none of the dropped writes was acknowledged
-          host.flushFailed.set(true);
+        if (!gateway.writeThrough) { // otherwise none of the dropped writes was acknowledged
+          gateway.flushFailed.set(true);
           LOG.error(
               "Detached {} and dropped the writes that were not flushed: {}", name, e.getMessage());
         }

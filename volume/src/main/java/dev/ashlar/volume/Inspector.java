@@ -12,8 +12,8 @@ import dev.ashlar.volume.engine.DamagedLog;
 import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.files.LossFinder;
 import dev.ashlar.volume.files.LossMap;
-import dev.ashlar.volume.files.LostExtents;
 import dev.ashlar.volume.files.PinnedLog;
 import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.store.StoreImage;
@@ -215,10 +215,9 @@ record Inspector(Catalog catalog) {
   }
 
   /** See {@link LossMap#find}. Pieces are visited again if the volume changes meanwhile. */
-  Salvage.Report loss(VolumeName name, LostExtents.Finder finder, Consumer<LostPiece> pieces)
+  Salvage.Report loss(VolumeName name, LossFinder finder, Consumer<LostPiece> pieces)
       throws AshlarException {
-    VolumeConfig config =
-        VolumeConfig.standard(catalog.world, 0, () -> Volumes.DEFAULT_MEMORY_BYTES, () -> {});
+    VolumeConfig config = VolumeConfig.offline(catalog.world, VolumeConfig.DEFAULT_MEMORY_BYTES);
     return catalog.open(
         name,
         log -> {

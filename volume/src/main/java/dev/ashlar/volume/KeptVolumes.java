@@ -44,18 +44,18 @@ public final class KeptVolumes {
   private static final String ACTION = "remove it";
 
   private final Catalog catalog;
-  private final Attacher attacher;
+  private final LeaseAcquirer leases;
   private final Renamer renamer;
   private final Remover remover;
 
   /** The volumes whose removal {@link #expire} has seen complete, by their internal names. */
   private final Map<String, KeptVolume> settled = new ConcurrentHashMap<>();
 
-  KeptVolumes(Catalog catalog, Attacher attacher) {
+  KeptVolumes(Catalog catalog, LeaseAcquirer leases) {
     this.catalog = catalog;
-    this.attacher = attacher;
-    renamer = new Renamer(catalog, attacher);
-    remover = new Remover(catalog, attacher);
+    this.leases = leases;
+    renamer = new Renamer(catalog, leases);
+    remover = new Remover(catalog, leases);
   }
 
   /** Removes a detached volume and keeps it. Fails, and changes nothing, if it cannot be kept. */
@@ -63,7 +63,7 @@ public final class KeptVolumes {
       throws AshlarException {
     Credentials credentials = catalog.fs.credentials();
     PeerIdentity sender = credentials == null ? null : credentials.identity();
-    try (LeasedLog log = attacher.leaseUnused(name, inode, Attacher.DETACH_WAIT)) {
+    try (LeasedLog log = leases.acquireUnused(name, inode, LeaseAcquirer.DETACH_WAIT)) {
       if (sender != null
           && sender.volume() != null
           && catalog.fs.featureLevel() < FeatureLevel.KEPT_VOLUMES) {
@@ -120,10 +120,10 @@ public final class KeptVolumes {
 
   /** Brings a volume back under a free name, with its snapshots and its schedule. */
   public void undelete(KeptVolume volume, VolumeName name) throws AshlarException {
-    Volumes.requireKind(name, false);
+    name.requireVolume();
     renamer.requireFree(name);
     try (LeasedLog log =
-        attacher.leaseUnused(volume.storedAs(), volume.inode(), Attacher.TAKEOVER_WAIT)) {
+        leases.acquireUnused(volume.storedAs(), volume.inode(), LeaseAcquirer.TAKEOVER_WAIT)) {
       dropPendingBase(log);
       renamer.move(log, volume.storedAs(), name);
       dropPendingBase(log); // the job may have worked from a listing that still had the volume

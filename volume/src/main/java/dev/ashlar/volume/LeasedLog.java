@@ -93,35 +93,19 @@ final class LeasedLog implements PipelinedLogFile, BaseSource, AutoCloseable {
   }
 
   /** Takes the lease of a log. Fails with LEASE_LOST if another client holds it. */
-  static LeasedLog acquire(
-      Catalog catalog,
-      VolumeName name,
-      long inode,
-      String writer,
-      GatewayEndpoint place,
-      @Nullable Claim claim)
+  static LeasedLog acquire(Catalog catalog, VolumeName name, long inode, Writer writer)
       throws AshlarException {
     FileHandle handle = catalog.fs.open(inode, OpenMode.WRITE);
     try {
-      String detail =
-          writer.equals(WriterToken.CLEANER)
-              ? storedToken(catalog, inode).lastWriter()
-              : place.detail();
-      String id = place.writerId(catalog.newToken()) + (claim == null ? "" : WriterToken.MOVABLE);
-      LeasedLog log =
-          new LeasedLog(catalog, name, handle, new WriterToken(id, detail, writer), claim);
-      catalog.setAttribute(inode, Catalog.WRITER, log.token.toString());
+      WriterToken token = writer.newToken(catalog, inode);
+      LeasedLog log = new LeasedLog(catalog, name, handle, token, writer.claim());
+      catalog.setAttribute(inode, Catalog.WRITER, token.toString());
       catalog.fs.internal().checkLease(handle);
       return log;
     } catch (AshlarException | RuntimeException e) {
       catalog.fs.abort(handle);
       throw e;
     }
-  }
-
-  /** The token of the latest writer of a log; an empty one if there was none. */
-  static WriterToken storedToken(Catalog catalog, long inode) throws AshlarException {
-    return WriterToken.parse(catalog.attribute(inode, Catalog.WRITER).orElse(""));
   }
 
   long inode() {
@@ -350,7 +334,7 @@ final class LeasedLog implements PipelinedLogFile, BaseSource, AutoCloseable {
 
   private boolean ownsToken() throws AshlarException {
     long askedNs = catalog.world.nanoTime();
-    WriterToken stored = storedToken(catalog, inode());
+    WriterToken stored = catalog.writerToken(inode());
     if (claim != null && claim.isSuperseded()) {
       return false;
     }

@@ -4,15 +4,19 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.names.OutgrownPolicies;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.volume.base.LogBase;
 import dev.ashlar.volume.files.BaseNotice;
 import dev.ashlar.volume.files.LogHead;
+import java.util.List;
 import java.util.Optional;
 
 /** Makes the log of a clone or a rollback from a snapshot. */
 record LogDerivation(Catalog catalog) {
   private static final int ATTEMPTS = 3;
+  private static final List<String> VOLUME_ATTRIBUTES =
+      List.of(Catalog.ORIGIN, Catalog.MANAGER, Catalog.RENAMED_FROM, OutgrownPolicies.CHOSEN_XATTR);
 
   /**
    * Copies a log to a temporary file, and gives its volume the store that the log needs. The copy
@@ -78,5 +82,11 @@ record LogDerivation(Catalog catalog) {
       }
       catalog.fs.unlink(file.directory, file.name);
     }
+  }
+
+  /** Gives a log that replaces another the attributes that belong to the volume. */
+  void passOn(long old, long successor) throws AshlarException {
+    catalog.copyAttributes(old, successor, VOLUME_ATTRIBUTES);
+    new SharedLog(catalog, old).passOn(successor);
   }
 }

@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
 /**
  * Removes volumes and snapshots for good. Each step applies only to the file that it began with.
  */
-record Remover(Catalog catalog, Attacher attacher) {
+record Remover(Catalog catalog, LeaseAcquirer leases) {
   void removeSnapshot(VolumeName snapshot, long inode) throws AshlarException {
     new SnapshotRecall(catalog).ofSnapshot(snapshot);
     long directory = catalog.directoryOf(snapshot);
@@ -27,8 +27,8 @@ record Remover(Catalog catalog, Attacher attacher) {
 
   /** Removes a detached volume, or nothing if one of its snapshots is locked, held or in use. */
   void removeVolume(VolumeName name, long inode, boolean withSnapshots) throws AshlarException {
-    try (LeasedLog log = attacher.leaseUnused(name, inode, Attacher.DETACH_WAIT)) {
-      new Renamer(catalog, attacher).finish(inode, name);
+    try (LeasedLog log = leases.acquireUnused(name, inode, LeaseAcquirer.DETACH_WAIT)) {
+      new Renamer(catalog, leases).finish(inode, name);
       List<MasterReply.Entry> snapshots = new ArrayList<>(prepare(log, name, withSnapshots));
       if (!snapshots.isEmpty()) {
         new SnapshotRecall(catalog).ofSnapshots(name);
@@ -95,7 +95,7 @@ record Remover(Catalog catalog, Attacher attacher) {
     if (file.isEmpty()) {
       return;
     }
-    try (LeasedLog log = attacher.leaseUnused(name, file.get().inode(), Attacher.DETACH_WAIT);
+    try (LeasedLog log = leases.acquireUnused(name, file.get().inode(), LeaseAcquirer.DETACH_WAIT);
         CopyMarker _ = new CopyMarker(catalog, name)) {
       Guard leased = log.guard(name);
       if (catalog.roles(name).states().stream()

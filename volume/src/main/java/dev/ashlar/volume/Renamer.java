@@ -21,10 +21,10 @@ import java.util.Optional;
  * until its snapshots have followed; repeating the command finishes the work. A volume that is
  * removed and kept, or brought back, moves in the same way.
  */
-record Renamer(Catalog catalog, Attacher attacher) {
+record Renamer(Catalog catalog, LeaseAcquirer leases) {
   void rename(VolumeName from, VolumeName to) throws AshlarException {
-    Volumes.requireKind(from, false);
-    Volumes.requireKind(to, false);
+    from.requireVolume();
+    to.requireVolume();
     Optional<Attr> target = catalog.find(to);
     if (target.isPresent()
         && catalog.find(from).isEmpty()
@@ -38,7 +38,7 @@ record Renamer(Catalog catalog, Attacher attacher) {
           ErrorCode.INVALID, from.title() + " already has that name; give a different new name");
     }
     requireFree(to);
-    try (LeasedLog log = attacher.leaseUnused(from, inode, Attacher.DETACH_WAIT)) {
+    try (LeasedLog log = leases.acquireUnused(from, inode, LeaseAcquirer.DETACH_WAIT)) {
       log.guard(from).run(new ReplicatedRounds(catalog, from)::prepareRename);
       move(log, from, to);
     }

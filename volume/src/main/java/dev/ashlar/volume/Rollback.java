@@ -19,7 +19,7 @@ import java.util.stream.LongStream;
  * Replaces a volume with a clone of its snapshot. It relies on nothing but that snapshot, because a
  * lock does not protect the other files.
  */
-record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer renamer) {
+record Rollback(Catalog catalog, LeaseAcquirer leases, Renamer renamer) {
   /**
    * @param keeper takes a snapshot of the present state, unless the volume was deleted
    * @return that snapshot
@@ -43,25 +43,23 @@ record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer ren
     Optional<VolumeName> kept = Optional.empty();
     try (LeasedLog old =
             present == NodeType.FILE
-                ? attacher.leaseUnused(name, inode, Attacher.DETACH_WAIT)
+                ? leases.acquireUnused(name, inode, LeaseAcquirer.DETACH_WAIT)
                 : null;
         UnfinishedLog file = new UnfinishedLog(catalog, name);
         LeasedLog log =
-            attacher.leaseUnpublished(
+            leases.acquireUnpublished(
                 name,
                 catalog
                     .guard(name, inode)
-                    .call(
-                        () -> volumes.derivation().derive(snapshot, source.inode(), name, file)))) {
+                    .call(() ->
+                        new LogDerivation(catalog).derive(snapshot, source.inode(), name, file)))) {
       // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
-      Volume.open(
-              log,
-              VolumeConfig.standard(catalog.world, 0, () -> Volumes.DEFAULT_MEMORY_BYTES, () -> {}))
+      Volume.open(log, VolumeConfig.offline(catalog.world, VolumeConfig.DEFAULT_MEMORY_BYTES))
           .skipLogTo(longestLog(name, old == null ? 0 : old.size(), policy));
       if (old != null) {
-        catalog.passOn(old.inode(), log.inode());
+        new LogDerivation(catalog).passOn(old.inode(), log.inode());
         kept = old.guard(name).call(keeper::run);
-        file.replace(name, old);
+        file.replace(name, old.guard(name));
       } else if (present == NodeType.DIRECTORY) {
         String aside = catalog.temporaryName(name);
         catalog

@@ -15,8 +15,8 @@ import dev.ashlar.volume.log.RangeSet;
 import java.util.Optional;
 import java.util.function.LongConsumer;
 
-/** Gives up the lost data of a volume; see {@link Volumes#salvage}. */
-record Salvager(Catalog catalog, Attacher attacher) {
+/** Gives up the lost data of a volume, and replaces the volume with the rest. */
+record Salvager(Catalog catalog, LeaseAcquirer leases) {
   Optional<String> salvageJournal(VolumeName name, long inode) throws AshlarException {
     return Calls.attempt(() -> catalog.pin(name, inode).close(), ErrorCode.DATA_LOST)
         ? Optional.empty()
@@ -26,7 +26,7 @@ record Salvager(Catalog catalog, Attacher attacher) {
   Optional<Salvage.Report> salvage(
       VolumeName name, long inode, boolean keepLaterWrites, LongConsumer progress)
       throws AshlarException {
-    try (LeasedLog old = attacher.leaseUnused(name, inode, Attacher.DETACH_WAIT);
+    try (LeasedLog old = leases.acquireUnused(name, inode, LeaseAcquirer.DETACH_WAIT);
         PinnedLog source = catalog.pin(name, old.inode())) {
       RangeSet suspect = Salvage.survey(source, progress);
       DamagedLog damaged = new DamagedLog(source);
@@ -35,7 +35,7 @@ record Salvager(Catalog catalog, Attacher attacher) {
       long reserve = catalog.gauge.reserveBytes(Policy.parse(source.reader().attr().policy()));
       VolumeConfig config =
           VolumeConfig.standard(
-              catalog.world, reserve, () -> Volumes.DEFAULT_MEMORY_BYTES, () -> {});
+              catalog.world, reserve, () -> VolumeConfig.DEFAULT_MEMORY_BYTES, () -> {});
       if (suspect.isEmpty()
           && (lostInBase.isEmpty()
               || Salvage.inspect(damaged, suspect, lostInBase, config).lost().isEmpty())) {
@@ -43,17 +43,17 @@ record Salvager(Catalog catalog, Attacher attacher) {
       }
       try (UnfinishedLog file = new UnfinishedLog(catalog, name);
           LeasedLog copy =
-              attacher.leaseUnpublished(
+              leases.acquireUnpublished(
                   name, new LogDerivation(catalog).copy(name, old.inode(), file))) {
         Salvage.Report report =
             Salvage.repair(source, copy, suspect, lostInBase, config, keepLaterWrites);
-        catalog.passOn(old.inode(), copy.inode());
+        new LogDerivation(catalog).passOn(old.inode(), copy.inode());
         if (damaged.base().hasData()) {
           BaseNotice.repeating(damaged.base(), Footer.readLast(copy).volumeBytes())
               .write(catalog.fs, copy.inode());
         }
         copy.endChunk();
-        file.replace(name, old);
+        file.replace(name, old.guard(name));
         return Optional.of(report);
       }
     }

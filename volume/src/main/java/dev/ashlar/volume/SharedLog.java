@@ -130,11 +130,6 @@ record SharedLog(Catalog catalog, long inode) {
 
   /** Gives these records to a log that replaces this one. */
   void passOn(long successor) throws AshlarException {
-    for (String name : List.of(Catalog.ORIGIN_BYTES, CLONED_BYTES)) {
-      Optional<String> value = catalog.attribute(inode, name);
-      if (value.isPresent()) {
-        catalog.setAttribute(successor, name, value.get());
-      }
-    }
+    catalog.copyAttributes(inode, successor, List.of(Catalog.ORIGIN_BYTES, CLONED_BYTES));
   }
 }

@@ -223,7 +223,7 @@ final class SharedVolume implements BlockDevice {
     Deadline deadline =
         new Deadline(
             attacher.catalog().world,
-            takesTurns ? attacher.retry().timeout() : Attacher.TAKEOVER_WAIT);
+            takesTurns ? attacher.retry().timeout() : LeaseAcquirer.TAKEOVER_WAIT);
     Recall recall = new Recall(attacher.catalog().fs, attacher.catalog().world);
     try {
       do {
@@ -231,7 +231,7 @@ final class SharedVolume implements BlockDevice {
           return current;
         }
       } while (deadline.pause());
-      throw attacher.inUseError(name);
+      throw attacher.leases().inUseError(name);
     } catch (AshlarException e) {
       throw revokeIfRemoved(e);
     }
@@ -246,19 +246,19 @@ final class SharedVolume implements BlockDevice {
       }
       requireAttached();
       attacher.catalog().roles(name).requireNoCopy(); // a lease would hold up its job
-      Claim claim = attacher.claim();
+      Claim claim = attacher.writer().claim();
       if (claim != null && claimSeen == null) {
         claim.publish();
         claimSeen = new Deadline(attacher.catalog().world, LeasedLog.TOKEN_TRUST);
       } else if (claim != null && claimSeen != null && claimSeen.expired()) {
-        attacher.breakEarlierMapping(claim);
+        attacher.leases().breakEarlierMapping(claim);
       }
-      LeasedLog log = attacher.tryLease(name, inode).orElse(null);
+      LeasedLog log = attacher.leases().tryAcquire(name, inode).orElse(null);
       if (log == null) {
         if (takesTurns && !isWanted()) {
           attacher.catalog().setAttribute(inode, Catalog.WANTED, "");
         }
-        attacher.recallWriters(recall, inode);
+        attacher.leases().recallMappings(recall, inode);
         return false;
       }
       try {
@@ -268,7 +268,7 @@ final class SharedVolume implements BlockDevice {
         throw e;
       }
       follower.release();
-      writer = attacher.serve(name, log, memoryBytes, false);
+      writer = attacher.attach(name, log, memoryBytes);
       used = true; // another gateway may have asked for the lease meanwhile
       LOG.info("Attached {} for writing", name);
       return true;
@@ -280,7 +280,7 @@ final class SharedVolume implements BlockDevice {
   private void requireAttached() throws AshlarException {
     long askedNs = attacher.catalog().world.nanoTime();
     if (registration.wasRevoked()) {
-      revoked.complete(VolumeHost.DETACHED);
+      revoked.complete("it was detached with 'volume detach --force'");
     }
     revokeIfSuperseded();
     requireNotRevoked();
@@ -288,7 +288,7 @@ final class SharedVolume implements BlockDevice {
   }
 
   private void revokeIfSuperseded() throws AshlarException {
-    Claim claim = attacher.claim();
+    Claim claim = attacher.writer().claim();
     if (claim != null && claim.isSuperseded()) {
       revoked.complete("it has moved to a later mapping");
     }

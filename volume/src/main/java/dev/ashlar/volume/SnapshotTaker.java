@@ -61,7 +61,7 @@ record SnapshotTaker(Catalog catalog) {
     Guard sameVolumes = catalog.fs.guard();
     Set<String> volumes = new HashSet<>();
     for (VolumeName snapshot : snapshots) {
-      Volumes.requireKind(snapshot, true);
+      snapshot.requireSnapshot();
       if (!volumes.add(snapshot.volume())) {
         throw new AshlarException(
             ErrorCode.INVALID, snapshot.withoutSnapshot().title() + " was given twice");

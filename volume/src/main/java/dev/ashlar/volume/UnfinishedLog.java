@@ -27,11 +27,6 @@ final class UnfinishedLog implements AutoCloseable {
     guard.run(() -> rename(target, true));
   }
 
-  /** Replaces a leased log, unless its lease has ended or its name now belongs to another. */
-  void replace(VolumeName target, LeasedLog old) throws AshlarException {
-    replace(target, old.guard(target));
-  }
-
   private void rename(VolumeName target, boolean replace) throws AshlarException {
     fs.rename(directory, name, directory, target.toString(), !replace, false);
     published = true;

@@ -4,9 +4,9 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.volume.HostedVolume.Key;
 import dev.ashlar.volume.memory.VolumeMemory;
 import java.net.SocketAddress;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -19,20 +19,13 @@ import org.jspecify.annotations.Nullable;
  * from the first to the last of them, and the devices share the memory. Thread-safe.
  */
 public final class VolumeHost {
-  static final String DETACHED = "it was detached with 'volume detach --force'";
-
-  /** Connections that arrive this soon after a forced detach are taken for its old clients. */
-  static final Duration RECONNECT_WINDOW = Duration.ofSeconds(30);
 
   private static final long MIN_VOLUME_MEMORY_BYTES = 1 << 20;
 
   /** The extent caches take at most this fraction of the memory. */
   private static final int EXTENT_CACHE_DIVISOR = 6;
 
-  final Volumes volumes;
-  final boolean writeThrough;
-  final AtomicBoolean flushFailed = new AtomicBoolean();
-  final VolumeMemory memory;
+  private final HostedVolume.Gateway gateway;
   private final World world;
   private final long memoryBytes;
   private volatile Attacher attacher;
@@ -49,25 +42,19 @@ public final class VolumeHost {
   private record Revocation(HostedVolume volume, long ns, AtomicInteger connections) {}
 
   /**
-   * @param attachment see {@link #connectMapping}
-   * @param claim see {@link #connectMovable}; 0 for none
-   */
-  record Key(long inode, HostedVolume.Mode mode, long attachment, long claim) {}
-
-  /**
    * @param memoryBytes includes the extent cache of the volumes' client, whose limit this sets
    * @param writeThrough whether a change returns only once it is durable
    */
   public VolumeHost(Volumes volumes, long memoryBytes, boolean writeThrough) {
-    this.volumes = volumes;
     this.memoryBytes = memoryBytes;
-    this.writeThrough = writeThrough;
     attacher = volumes.attacher();
     world = attacher.catalog().world;
     AshlarFileSystem fs = attacher.catalog().fs;
     long extentBytes = memoryBytes / EXTENT_CACHE_DIVISOR;
     fs.setExtentCacheLimit(extentBytes);
-    memory = new VolumeMemory(() -> memoryBytes - Math.min(fs.extentCacheBytes(), extentBytes));
+    VolumeMemory memory =
+        new VolumeMemory(() -> memoryBytes - Math.min(fs.extentCacheBytes(), extentBytes));
+    gateway = new HostedVolume.Gateway(volumes, memory, writeThrough, new AtomicBoolean());
   }
 
   /**
@@ -75,7 +62,7 @@ public final class VolumeHost {
    * dead predecessor there.
    */
   public void listening(SocketAddress address) {
-    attacher = attacher.at(GatewayEndpoint.of(address));
+    attacher = attacher.as(attacher.writer().listeningAt(GatewayEndpoint.of(address)));
   }
 
   /**
@@ -156,7 +143,9 @@ public final class VolumeHost {
 
   /** Call under the monitor, before the first of a revoked volume's connections leaves. */
   private void noteRevocation(long inode, @Nullable HostedVolume volume) {
-    revocations.values().removeIf(old -> world.nanoTime() - old.ns > RECONNECT_WINDOW.toNanos());
+    revocations
+        .values()
+        .removeIf(old -> world.nanoTime() - old.ns > HostedVolume.RECONNECT_WINDOW.toNanos());
     Revocation known = revocations.get(inode);
     if (volume != null && volume.isRevoked() && (known == null || known.volume != volume)) {
       revocations.put(
@@ -174,7 +163,7 @@ public final class VolumeHost {
               + " volumes; raise its --memory or start another gateway");
     }
     if (volume == null || volume.isRevoked()) {
-      volume = new HostedVolume(this, name, key);
+      volume = new HostedVolume(gateway, attacher, name, key);
       hosted.put(key, volume);
     }
     volume.connections++;
@@ -184,8 +173,8 @@ public final class VolumeHost {
   private void leave(Key key, HostedVolume volume) {
     boolean last;
     synchronized (this) {
-      if (key.mode == HostedVolume.Mode.WRITABLE) {
-        noteRevocation(key.inode, volume);
+      if (key.mode() == HostedVolume.Mode.WRITABLE) {
+        noteRevocation(key.inode(), volume);
       }
       last = --volume.connections == 0;
       if (last) {
@@ -199,17 +188,14 @@ public final class VolumeHost {
     }
   }
 
-  Attacher attacher() {
-    return attacher;
-  }
-
   /** Like {@link Volumes#diff}, within the memory of this gateway. */
   public VolumeDiff diff(VolumeName before, VolumeName after) throws AshlarException {
-    return new VolumeDiff(attacher.catalog(), attacher.ioTimeout(), before, after, memory.open());
+    return new VolumeDiff(
+        attacher.catalog(), attacher.ioTimeout(), before, after, gateway.memory().open());
   }
 
   /** Whether completed writes have been dropped without a flush since the last call. */
   public boolean takeFlushFailure() {
-    return flushFailed.getAndSet(false);
+    return gateway.flushFailed().getAndSet(false);
   }
 }

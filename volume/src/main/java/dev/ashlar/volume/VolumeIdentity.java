@@ -21,7 +21,7 @@ public final class VolumeIdentity {
       return inode + "//";
     }
     String detached = catalog.attribute(inode, ClientRegistry.DETACHED).orElse("");
-    return inode + "/" + detached + "/" + LeasedLog.storedToken(catalog, inode).lastWriter();
+    return inode + "/" + detached + "/" + catalog.writerToken(inode).lastWriter();
   }
 
   /** Whether two identities differ by nothing but the writer. */
@@ -32,14 +32,17 @@ public final class VolumeIdentity {
   /** Whether two identities differ by nothing but a writer that is a movable mapping. */
   public static boolean continuesMovable(String earlier, String current) {
     return current.equals(earlier)
-        || (continuesShared(earlier, current) && current.endsWith(WriterToken.MOVABLE));
+        || (continuesShared(earlier, current) && writerOf(current).kind() == WriterId.Kind.MOVABLE);
   }
 
   /** Whether two identities differ by nothing but a writer that listened on {@code gateway}. */
   public static boolean continues(String earlier, String current, SocketAddress gateway) {
-    int writer = current.lastIndexOf('/') + 1;
     return current.equals(earlier)
         || (continuesShared(earlier, current)
-            && GatewayEndpoint.of(gateway).hasIssued(current.substring(writer)));
+            && GatewayEndpoint.of(gateway).hasIssued(writerOf(current)));
+  }
+
+  private static WriterId writerOf(String identity) {
+    return WriterId.parse(identity.substring(identity.lastIndexOf('/') + 1));
   }
 }

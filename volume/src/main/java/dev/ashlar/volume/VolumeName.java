@@ -36,7 +36,7 @@ public record VolumeName(String volume, String snapshot) {
     return !snapshot.isEmpty();
   }
 
-  /** Whether this is the internal name of a removed volume; see {@link KeptVolumes}. */
+  /** Whether this is the internal name of a removed volume that the cluster keeps. */
   boolean isKept() {
     return KeptVolumeNames.matches(volume);
   }
@@ -53,5 +53,24 @@ public record VolumeName(String volume, String snapshot) {
   @Override
   public String toString() {
     return isSnapshot() ? volume + "@" + snapshot : volume;
+  }
+
+  /** Fails with INVALID if this names a snapshot. */
+  public void requireVolume() throws AshlarException {
+    requireKind(false);
+  }
+
+  /** Fails with INVALID if this names a volume. */
+  public void requireSnapshot() throws AshlarException {
+    requireKind(true);
+  }
+
+  /** Fails with INVALID unless this is a snapshot or a volume, as the caller needs. */
+  public void requireKind(boolean snapshotNeeded) throws AshlarException {
+    if (isSnapshot() != snapshotNeeded) {
+      String expected = snapshotNeeded ? "a snapshot, NAME@SNAP" : "a volume name without '@'";
+      throw new AshlarException(
+          ErrorCode.INVALID, "Expected " + expected + ", but got '" + this + "'");
+    }
   }
 }

@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +32,9 @@ final class VolumeReceiver implements Replica.Receiver {
 
   record Position(long transfer, long offset) {}
 
-  private final VolumeReplica replica;
+  private final Volumes volumes;
+  private final SnapshotPoints points;
+  private final Consumer<String> notices;
   private final Catalog catalog;
   private final Attacher attacher;
   private final VolumeName name;
@@ -52,18 +55,26 @@ final class VolumeReceiver implements Replica.Receiver {
   private long end;
   private long unsavedBytes;
 
-  private VolumeReceiver(VolumeReplica replica, Change.Header header) {
-    this.replica = replica;
+  private VolumeReceiver(
+      Volumes volumes, VolumeName name, Consumer<String> notices, Change.Header header) {
+    this.volumes = volumes;
+    this.name = name;
+    this.notices = notices;
     this.header = header;
-    catalog = replica.catalog();
-    attacher = replica.volumes().attacher();
-    name = replica.name();
-    marker = replica.at(TreeReceiver.MARKER);
+    attacher = volumes.attacher();
+    catalog = attacher.catalog();
+    points = new SnapshotPoints(catalog, name);
+    marker = points.at(TreeReceiver.MARKER);
   }
 
-  static VolumeReceiver begin(VolumeReplica replica, Change.Header header, boolean force)
+  static VolumeReceiver begin(
+      Volumes volumes,
+      VolumeName name,
+      Consumer<String> notices,
+      Change.Header header,
+      boolean force)
       throws IOException {
-    VolumeReceiver receiver = new VolumeReceiver(replica, header);
+    VolumeReceiver receiver = new VolumeReceiver(volumes, name, notices, header);
     try {
       receiver.prepare(force);
       return receiver;
@@ -74,11 +85,11 @@ final class VolumeReceiver implements Replica.Receiver {
   }
 
   /** The position at which an interrupted transfer can resume. */
-  static Optional<Position> position(VolumeReplica replica) throws AshlarException {
-    Optional<Attr> marker = replica.catalog().find(replica.at(TreeReceiver.MARKER));
+  static Optional<Position> position(SnapshotPoints points) throws AshlarException {
+    Optional<Attr> marker = points.catalog().find(points.at(TreeReceiver.MARKER));
     return (marker.isEmpty()
             ? Optional.<String>empty()
-            : replica.catalog().attribute(marker.get().inode(), POSITION))
+            : points.catalog().attribute(marker.get().inode(), POSITION))
         .map(text -> text.split(" ", -1))
         .map(parts -> new Position(Long.parseLong(parts[0]), Long.parseLong(parts[1])));
   }
@@ -89,12 +100,12 @@ final class VolumeReceiver implements Replica.Receiver {
           ErrorCode.INVALID, "This is the stream of a directory; use 'ashlar receive'");
     }
     Volume.checkSize(header.volumeBytes());
-    replica.volumes().requireSupport();
-    List<Replica.Point> snapshots = replica.snapshots();
-    VolumeName target = replica.at(header.name());
+    volumes.requireSupport();
+    List<Replica.Point> snapshots = points.snapshots();
+    VolumeName target = points.at(header.name());
     if (snapshots.stream()
         .anyMatch(point -> point.name().equals(header.name()) && point.guid() == header.guid())) {
-      replica.notices().accept(target + " was received before");
+      notices.accept(target + " was received before");
       return;
     }
     if (target.equals(marker) || catalog.find(target).isPresent()) {
@@ -108,20 +119,25 @@ final class VolumeReceiver implements Replica.Receiver {
     if (base != null) {
       catalog.awaitAbsorbed(base);
     }
-    LeasedLog left = catalog.find(marker).isEmpty() ? null : attacher.leaseAfterWriter(marker);
+    LeasedLog left =
+        catalog.find(marker).isEmpty() ? null : attacher.leases().acquireAfterWriter(marker);
     try {
       if (catalog.find(name).isPresent()) {
         old =
-            attacher.leaseUnused(
-                name, left == null ? Attacher.DETACH_WAIT : Attacher.TAKEOVER_WAIT);
+            attacher
+                .leases()
+                .acquireUnused(
+                    name,
+                    catalog.get(name).inode(),
+                    left == null ? LeaseAcquirer.DETACH_WAIT : LeaseAcquirer.TAKEOVER_WAIT);
         requireUnchanged(old, base, snapshots, force);
       }
       Position position =
-          position(replica).filter(found -> found.transfer() == header.transfer()).orElse(null);
+          position(points).filter(found -> found.transfer() == header.transfer()).orElse(null);
       if (left != null && position != null) {
         delivered = position.offset();
         inode = left.inode();
-        work = attacher.serve(name, left, false);
+        work = attacher.attach(name, left);
       } else {
         createMarker(base, baseInode, left == null ? 0 : left.inode());
       }
@@ -138,11 +154,10 @@ final class VolumeReceiver implements Replica.Receiver {
         snapshots.stream()
             .filter(point -> point.guid() == header.baseGuid())
             .findFirst()
-            .map(point -> replica.at(point.name()));
+            .map(point -> points.at(point.name()));
     if (base.isEmpty() && header.base().contains("@")) {
       base =
-          replica.findAmong(
-              replica.volumes().names(), replica.at(header.base()).snapshot(), header.baseGuid());
+          points.findAmong(volumes.names(), points.at(header.base()).snapshot(), header.baseGuid());
     }
     return base.orElseThrow(() ->
         new AshlarException(
@@ -161,7 +176,7 @@ final class VolumeReceiver implements Replica.Receiver {
     if (base != null && equalsVolume(base)) {
       return;
     }
-    if (position(replica).filter(found -> found.offset() == Long.MAX_VALUE).isPresent()
+    if (position(points).filter(found -> found.offset() == Long.MAX_VALUE).isPresent()
         && equalsVolume(marker)) {
       return; // only the last step of a transfer is missing
     }
@@ -170,8 +185,8 @@ final class VolumeReceiver implements Replica.Receiver {
             .reduce((_, later) -> later)
             .filter(point -> SnapshotNames.isTimed(Restorer.SAFETY_PREFIX, point.name()));
     if (newest.isPresent()
-        && (force || position(replica).isPresent())
-        && equalsVolume(replica.at(newest.get().name()))) {
+        && (force || position(points).isPresent())
+        && equalsVolume(points.at(newest.get().name()))) {
       return; // an earlier attempt was forced
     }
     if (!force) {
@@ -185,7 +200,7 @@ final class VolumeReceiver implements Replica.Receiver {
                       + "'; add --force to undo the changes"));
     }
     VolumeName safety =
-        replica.at(
+        points.at(
             SnapshotNames.unused(
                 Restorer.SAFETY_PREFIX,
                 catalog.world.wallMs(),
@@ -193,13 +208,11 @@ final class VolumeReceiver implements Replica.Receiver {
     Attr file =
         volume.guard(name).call(() -> new SnapshotTaker(catalog).take(List.of(safety))).getFirst();
     forced = new MasterReply.Entry(safety.toString(), file);
-    replica
-        .notices()
-        .accept("The content of volume " + name + " will be replaced; " + safety + " has it");
+    notices.accept("The content of volume " + name + " will be replaced; " + safety + " has it");
   }
 
   private boolean equalsVolume(VolumeName snapshot) throws AshlarException {
-    try (VolumeDiff diff = replica.volumes().diff(snapshot, name)) {
+    try (VolumeDiff diff = volumes.diff(snapshot, name)) {
       return diff.isEmpty();
     }
   }
@@ -214,7 +227,7 @@ final class VolumeReceiver implements Replica.Receiver {
           base == null
               ? catalog.fs.mknod(file.directory, file.name, Catalog.FILE_MODE, "").inode()
               : sameVolume()
-                  .call(() -> replica.volumes().derivation().derive(base, baseInode, name, file));
+                  .call(() -> new LogDerivation(catalog).derive(base, baseInode, name, file));
       // The volume may have been given another policy since its base was received.
       String policy = catalog.fs.getattr(old == null ? inode : old.inode()).policy();
       if (!policy.equals(catalog.fs.getattr(inode).policy())) {
@@ -223,7 +236,8 @@ final class VolumeReceiver implements Replica.Receiver {
       if (old != null && base != null && base.withoutSnapshot().equals(name)) {
         new SharedLog(catalog, old.inode()).passOn(inode);
       }
-      work = attacher.serve(name, attacher.leaseUnpublished(name, inode), base == null);
+      LeasedLog log = attacher.leases().acquireUnpublished(name, inode);
+      work = base == null ? attacher.attachEmpty(name, log) : attacher.attach(name, log);
       // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
       if (old != null) {
         work.skipLogTo(old.size());
@@ -302,13 +316,13 @@ final class VolumeReceiver implements Replica.Receiver {
         inode, Catalog.RECEIVED_AT, Long.toString(catalog.fs.getattr(inode).changedNs()));
     work = null;
     volume.close();
-    try (LeasedLog complete = attacher.leaseUnpublished(name, inode);
+    try (LeasedLog complete = attacher.leases().acquireUnpublished(name, inode);
         UnfinishedLog file = new UnfinishedLog(catalog, name)) {
       if (catalog.get(marker).inode() != inode) {
         throw new AshlarException(
             ErrorCode.CONFLICT, "Another receive or replicate has taken over volume " + name);
       }
-      long received = replica.volumes().derivation().copy(marker, inode, file);
+      long received = new LogDerivation(catalog).copy(marker, inode, file);
       new SharedLog(catalog, inode).passOn(received);
       complete
           .guard(marker)
@@ -316,10 +330,10 @@ final class VolumeReceiver implements Replica.Receiver {
             if (old == null) {
               file.publish(name);
             } else {
-              file.replace(name, old);
+              file.replace(name, old.guard(name));
             }
           });
-      String snapshot = replica.at(header.name()).toString();
+      String snapshot = points.at(header.name()).toString();
       complete
           .guard(marker)
           .named(file.directory, name.toString(), received)
@@ -339,13 +353,12 @@ final class VolumeReceiver implements Replica.Receiver {
         MasterReply.Entry safety = forced;
         if (safety != null) {
           sameVolume().run(() -> catalog.unlinkIfPresent(safety));
-          replica.notices().accept(name.title() + " keeps its content");
+          notices.accept(name.title() + " keeps its content");
         }
       }
     } catch (AshlarException e) {
-      replica
-          .notices()
-          .accept(marker + " is left behind, and the next receive replaces it: " + e.getMessage());
+      notices.accept(
+          marker + " is left behind, and the next receive replaces it: " + e.getMessage());
     }
   }
 

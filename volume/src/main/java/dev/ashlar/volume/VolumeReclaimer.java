@@ -45,11 +45,6 @@ public final class VolumeReclaimer {
   private static final Duration IDLE_PAUSE_PER_VOLUME = Duration.ofMillis(3);
   private static final long RETRY_NS = Duration.ofSeconds(20).toNanos();
 
-  static final long MEMORY_BYTES = 16 << 20;
-
-  /** Enough for the log of a crashed gateway with the default memory. */
-  static final long MAX_REPLAY_BYTES = 128 << 20;
-
   private static final long MIN_GARBAGE_BYTES = 1 << 20;
 
   /** The values that decide whether a volume needs cleaning. */
@@ -58,7 +53,7 @@ public final class VolumeReclaimer {
 
   private final Catalog catalog;
   private final World world;
-  private final Attacher attacher;
+  private final LeaseAcquirer leases;
   private final VolumeCensus census;
   private final StoreKeeper stores;
   private final SafetySnapshots safety;
@@ -74,11 +69,11 @@ public final class VolumeReclaimer {
   public VolumeReclaimer(AshlarFileSystem fs, World world) {
     this.world = world;
     catalog = new Catalog(fs, world);
-    attacher = new Attacher(catalog, WriterToken.CLEANER, Duration.ZERO);
+    leases = new LeaseAcquirer(catalog, Writer.CLEANER);
     census = new VolumeCensus(catalog);
     safety = new SafetySnapshots(catalog);
-    kept = new KeptVolumes(catalog, attacher);
-    stores = new StoreKeeper(fs, world, new DetachedVolumes(catalog, attacher, census));
+    kept = new KeptVolumes(catalog, leases);
+    stores = new StoreKeeper(fs, world, new DetachedVolumes(catalog, leases, census));
   }
 
   /** The sizes of all volumes as of the last round. */
@@ -193,7 +188,10 @@ public final class VolumeReclaimer {
       }
       VolumeConfig config =
           VolumeConfig.standard(
-              world, catalog.gauge.reserveBytes(policy), () -> MEMORY_BYTES, () -> {});
+              world,
+              catalog.gauge.reserveBytes(policy),
+              () -> DetachedVolumes.MEMORY_BYTES,
+              () -> {});
       // While clients read it, a volume may keep as much garbage as an attached one. So it may
       // during a pass, which would rewrite most of the cleaner's copies.
       boolean unused =
@@ -246,7 +244,7 @@ public final class VolumeReclaimer {
       DefragmentationPass pass)
       throws AshlarException {
     try (PinnedLog log = catalog.pin(entry.name, entry.file.inode())) {
-      Volume volume = Volume.openReadOnly(log, config, MAX_REPLAY_BYTES);
+      Volume volume = Volume.openReadOnly(log, config, DetachedVolumes.MAX_REPLAY_BYTES);
       if (unused) {
         volume.markDetached();
       }
@@ -276,7 +274,7 @@ public final class VolumeReclaimer {
   private void slice(
       VolumeCensus.Entry entry, VolumeConfig config, FreeSpace space, boolean unused, Step step)
       throws AshlarException {
-    Optional<LeasedLog> lease = attacher.tryLease(entry.name, entry.file.inode());
+    Optional<LeasedLog> lease = leases.tryAcquire(entry.name, entry.file.inode());
     if (lease.isEmpty()) {
       throw new AshlarException(ErrorCode.LEASE_LOST, "It has been attached");
     }

@@ -3,18 +3,15 @@ package dev.ashlar.volume;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Change;
 import dev.ashlar.replication.ChangeSink;
 import dev.ashlar.replication.OrderedTasks;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replica.Point;
-import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.replication.internal.DifferenceFilter;
 import dev.ashlar.replication.internal.Promotion;
 import dev.ashlar.replication.internal.SideRoles;
@@ -23,23 +20,33 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.SplittableRandom;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A volume as the source or target of replication. A guid identifies a snapshot on both sides: it
- * is stored in {@link Catalog#GUID} for a received one, and otherwise derived from the inode.
- */
-record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer<String> notices)
-    implements Replica, SideRoles.OfVolume {
+/** A volume as the source or target of replication. */
+public final class VolumeReplica implements Replica, SideRoles.OfVolume {
   /** Smaller than a record may be, because many reads are under way at once. */
   private static final int PIECE_BYTES = 256 << 10;
+
+  private final Volumes volumes;
+  private final Catalog catalog;
+  private final VolumeName name;
+  private final Consumer<String> notices;
+
+  /**
+   * @param name a volume, which need not exist yet
+   * @param notices receives messages for the user
+   */
+  public VolumeReplica(Volumes volumes, VolumeName name, Consumer<String> notices) {
+    this.volumes = volumes;
+    this.name = name;
+    this.notices = notices;
+    catalog = volumes.attacher().catalog();
+  }
 
   @Override
   public SideRoles roles() throws AshlarException {
@@ -71,47 +78,22 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
     }
   }
 
-  /** Parses SNAPSHOT, or VOLUME@SNAPSHOT for the base of a clone in another volume. */
-  VolumeName at(String snapshot) {
-    int separator = snapshot.indexOf('@');
-    return new VolumeName(
-        separator < 0 ? name.volume() : snapshot.substring(0, separator),
-        snapshot.substring(separator + 1));
-  }
-
   @Override
   public List<Point> snapshots() throws AshlarException {
-    List<MasterReply.Entry> entries =
-        catalog.snapshots(name).stream()
-            .sorted(Comparator.comparingLong(entry -> entry.attr().inode()))
-            .toList();
-    long cluster = entries.isEmpty() ? 0 : catalog.fs.admin().status().cluster();
-    List<Point> points = new ArrayList<>();
-    for (MasterReply.Entry entry : entries) {
-      String snapshot = entry.name().substring(entry.name().indexOf('@') + 1);
-      if (!snapshot.equals(TreeReceiver.MARKER)) {
-        points.add(point(snapshot, entry.attr(), cluster));
-      }
-    }
-    return points;
+    return points().snapshots();
   }
 
-  /** Also finds the volume in a snapshot of its directory. */
   @Override
   public Point named(String snapshot) throws AshlarException {
-    return point(snapshot, catalog.get(at(snapshot)), catalog.fs.admin().status().cluster());
+    return points().named(snapshot);
   }
 
-  private Point point(String snapshot, Attr log, long cluster) throws AshlarException {
-    // Frozen inode numbers are reused for other versions of the log, so add the size.
-    long derived =
-        new SplittableRandom(cluster + log.inode()).nextLong()
-            + (SnapshotIds.isFrozen(log.inode()) ? log.size() : 0);
-    Optional<Long> guid = catalog.attribute(log.inode(), Catalog.GUID).map(Long::parseLong);
-    Optional<String> received =
-        guid.isEmpty() ? Optional.empty() : catalog.attribute(log.inode(), Catalog.RECEIVED_AT);
-    return new Point(
-        snapshot, guid.orElse(derived), received.map(Long::parseLong).orElse(log.modifiedNs()));
+  private SnapshotPoints points() {
+    return new SnapshotPoints(catalog, name);
+  }
+
+  private VolumeName at(String snapshot) {
+    return points().at(snapshot);
   }
 
   @Override
@@ -124,9 +106,7 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
     List<Point> candidates = new ArrayList<>();
     try {
       for (Point point :
-          new VolumeReplica(volumes, catalog, origin.get().withoutSnapshot(), notices)
-              .snapshots()
-              .reversed()) {
+          new SnapshotPoints(catalog, origin.get().withoutSnapshot()).snapshots().reversed()) {
         candidates.add(
             point.name().equals(origin.get().snapshot()) ? 0 : candidates.size(),
             new Point(origin.get().volume() + "@" + point.name(), point.guid(), point.createdNs()));
@@ -134,7 +114,7 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
       VolumeReplica copy = (VolumeReplica) other;
       List<VolumeName> names = copy.volumes.names();
       for (Point point : candidates) {
-        if (copy.findAmong(names, at(point.name()).snapshot(), point.guid()).isPresent()) {
+        if (copy.points().findAmong(names, at(point.name()).snapshot(), point.guid()).isPresent()) {
           return point;
         }
       }
@@ -144,17 +124,6 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
       }
     }
     return null;
-  }
-
-  /** Finds a snapshot of any volume by its name and identity. */
-  Optional<VolumeName> findAmong(List<VolumeName> names, String snapshot, long guid)
-      throws AshlarException {
-    for (VolumeName each : names) {
-      if (each.snapshot().equals(snapshot) && named(each.toString()).guid() == guid) {
-        return Optional.of(each);
-      }
-    }
-    return Optional.empty();
   }
 
   @Override
@@ -174,7 +143,7 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
     Attr log = catalog.get(full);
     if (snapshot.guid() != 0
         && snapshot.guid()
-            != point(snapshot.name(), log, catalog.fs.admin().status().cluster()).guid()) {
+            != points().point(snapshot.name(), log, catalog.fs.admin().status().cluster()).guid()) {
       throw new AshlarException(ErrorCode.NOT_FOUND, full.title() + " was replaced by another");
     }
     return log.inode();
@@ -285,13 +254,13 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
 
   @Override
   public OptionalLong interrupted() throws AshlarException {
-    return VolumeReceiver.position(this).stream()
+    return VolumeReceiver.position(points()).stream()
         .mapToLong(VolumeReceiver.Position::transfer)
         .findFirst();
   }
 
   @Override
   public Receiver receive(Change.Header header, boolean force) throws IOException {
-    return VolumeReceiver.begin(this, header, force);
+    return VolumeReceiver.begin(volumes, name, notices, header, force);
   }
 }

@@ -56,9 +56,7 @@ record VolumeSizes(Catalog catalog, VolumeName name) {
     }
     Layering layer =
         Volume.openReadOnly(
-                log,
-                VolumeConfig.standard(
-                    catalog.world, 0, () -> Volumes.DEFAULT_MEMORY_BYTES, () -> {}))
+                log, VolumeConfig.offline(catalog.world, VolumeConfig.DEFAULT_MEMORY_BYTES))
             .layering();
     long used = inBase;
     long changed = 0;

@@ -13,13 +13,12 @@ import dev.ashlar.protocol.internal.names.OutgrownPolicies;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Restorer;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
-import dev.ashlar.volume.files.LostExtents;
+import dev.ashlar.volume.files.LossFinder;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -42,12 +41,10 @@ import org.slf4j.LoggerFactory;
 public final class Volumes {
   private static final Logger LOG = LoggerFactory.getLogger(Volumes.class);
 
-  /** Memory for the buffered writes and cached map pages of a process. */
-  public static final long DEFAULT_MEMORY_BYTES = 160L << 20;
-
   private final Catalog catalog;
   private final AshlarFileSystem fs;
   private final World world;
+  private final LeaseAcquirer leases;
   private final Attacher attacher;
   private final Renamer renamer;
   private final Duration ioTimeout;
@@ -80,8 +77,9 @@ public final class Volumes {
     this.world = world;
     this.ioTimeout = ioTimeout;
     catalog = new Catalog(fs, world);
-    attacher = new Attacher(catalog, process, ioTimeout);
-    renamer = new Renamer(catalog, attacher);
+    leases = new LeaseAcquirer(catalog, Writer.of(process));
+    attacher = new Attacher(leases, ioTimeout);
+    renamer = new Renamer(catalog, leases);
   }
 
   /** Fails if the cluster cannot be reached, or is too old. */
@@ -127,7 +125,7 @@ public final class Volumes {
    */
   public Salvage.Report locateLoss(VolumeName name, LongPredicate lostChunks)
       throws AshlarException {
-    return locateLoss(name, LostExtents.Finder.ofWholeChunks(catalog.fs, lostChunks), _ -> {});
+    return locateLoss(name, LossFinder.ofWholeChunks(catalog.fs, lostChunks), _ -> {});
   }
 
   /**
@@ -135,8 +133,7 @@ public final class Volumes {
    *
    * @param pieces receives the lost bytes that the volume shows, with their offsets in it
    */
-  public Salvage.Report locateLoss(
-      VolumeName name, LostExtents.Finder losses, Consumer<LostPiece> pieces)
+  public Salvage.Report locateLoss(VolumeName name, LossFinder losses, Consumer<LostPiece> pieces)
       throws AshlarException {
     return new Inspector(catalog).loss(name, losses, pieces);
   }
@@ -153,7 +150,7 @@ public final class Volumes {
 
   /** Creates a volume that appears only once all of its content is durable. */
   public void create(VolumeName name, String policy, Content content) throws IOException {
-    requireKind(name, false);
+    name.requireVolume();
     requireSupport();
     catalog.requireAbsent(name);
     renamer.requireFinished(name);
@@ -162,8 +159,8 @@ public final class Volumes {
       if (!policy.isEmpty()) {
         fs.setxattr(inode, OutgrownPolicies.CHOSEN_XATTR, new byte[] {1}, false, false);
       }
-      LeasedLog log = attacher.leaseUnpublished(name, inode);
-      try (AttachedVolume volume = attacher.serve(name, log, true)) {
+      LeasedLog log = leases.acquireUnpublished(name, inode);
+      try (AttachedVolume volume = attacher.attachEmpty(name, log)) {
         volume.resize(content.writeTo(volume));
       }
       publish(file, inode, name);
@@ -184,10 +181,10 @@ public final class Volumes {
 
   /** Attaches a volume for writing. Waits for the lease of a dead writer to expire. */
   public AttachedVolume attach(VolumeName name, LongSupplier memoryBytes) throws AshlarException {
-    requireKind(name, false);
+    name.requireVolume();
     var _ = catalog.get(name);
     catalog.roles(name).requireNoCopy();
-    return attacher.serve(name, attacher.leaseAfterWriter(name), memoryBytes, false);
+    return attacher.attach(name, leases.acquireAfterWriter(name), memoryBytes);
   }
 
   /**
@@ -261,7 +258,7 @@ public final class Volumes {
 
   /** Changes the size. An attached volume can only grow, and its gateway does that on request. */
   public void resize(VolumeName name, long size, boolean allowShrinking) throws AshlarException {
-    requireKind(name, false);
+    name.requireVolume();
     Volume.checkSize(size);
     long inode = identity(name);
     VolumeInfo info = info(name);
@@ -288,14 +285,14 @@ public final class Volumes {
       }
       catalog.removeAttribute(inode, Catalog.GROW_TO);
       try (AttachedVolume volume =
-          attacher.serve(name, attacher.leaseUnused(name, inode, Attacher.DETACH_WAIT), false)) {
+          attacher.attach(name, leases.acquireUnused(name, inode, LeaseAcquirer.DETACH_WAIT))) {
         volume.resize(size);
       }
     }
   }
 
   private void grow(VolumeName name, long inode, long size) throws AshlarException {
-    Deadline deadline = new Deadline(world, Attacher.TAKEOVER_WAIT);
+    Deadline deadline = new Deadline(world, LeaseAcquirer.TAKEOVER_WAIT);
     catalog.setAttribute(inode, Catalog.GROW_TO, Long.toString(size));
     try {
       do {
@@ -306,7 +303,7 @@ public final class Volumes {
           return;
         }
       } while (deadline.pause());
-      throw attacher.inUseError(name);
+      throw leases.inUseError(name);
     } catch (AshlarException e) {
       catalog.removeAttribute(inode, Catalog.GROW_TO);
       throw e;
@@ -320,12 +317,12 @@ public final class Volumes {
   private void applyGrowth(VolumeName name, long inode) throws AshlarException {
     Attacher own =
         new ClientRegistry(catalog).writableClient(inode).isPresent()
-            ? new Attacher(catalog, WriterToken.CLEANER, ioTimeout)
+            ? attacher.as(Writer.CLEANER)
             : attacher;
-    Optional<LeasedLog> log = own.tryLease(name, inode);
+    Optional<LeasedLog> log = own.leases().tryAcquire(name, inode);
     if (log.isPresent()) {
       // If the client's gateway takes over, it applies the request.
-      Calls.attempt(() -> own.serve(name, log.get(), false).close(), ErrorCode.LEASE_LOST);
+      Calls.attempt(() -> own.attach(name, log.get()).close(), ErrorCode.LEASE_LOST);
     }
   }
 
@@ -340,9 +337,9 @@ public final class Volumes {
   /** The same, but fails with CONFLICT unless the name still has this {@link #identity}. */
   public void remove(VolumeName name, long identity) throws AshlarException {
     if (name.isSnapshot()) {
-      new Remover(catalog, attacher).removeSnapshot(name, identity);
+      new Remover(catalog, leases).removeSnapshot(name, identity);
     } else {
-      new Remover(catalog, attacher).removeVolume(name, identity, false);
+      new Remover(catalog, leases).removeVolume(name, identity, false);
     }
   }
 
@@ -353,17 +350,17 @@ public final class Volumes {
 
   /** The same, but fails with CONFLICT unless the name still has this {@link #identity}. */
   public void removeWithSnapshots(VolumeName name, long identity) throws AshlarException {
-    new Remover(catalog, attacher).removeVolume(name, identity, true);
+    new Remover(catalog, leases).removeVolume(name, identity, true);
   }
 
   /** Removes a read-only copy, if it exists, but neither its snapshots nor its role. */
   public void removeCopy(VolumeName name) throws AshlarException {
-    new Remover(catalog, attacher).removeCopy(name);
+    new Remover(catalog, leases).removeCopy(name);
   }
 
   /** Removes volumes so that they can be brought back. */
   public KeptVolumes kept() {
-    return new KeptVolumes(catalog, attacher);
+    return new KeptVolumes(catalog, leases);
   }
 
   /** The snapshot that the volume with this {@link #identity} was cloned from, if it is a clone. */
@@ -412,14 +409,14 @@ public final class Volumes {
 
   /** See {@link Snapshots#release}. */
   public boolean release(VolumeName snapshot, String holder) throws AshlarException {
-    requireKind(snapshot, true);
+    snapshot.requireSnapshot();
     return catalog.find(snapshot).isPresent()
         && fs.snapshots().release(catalog.directory(), snapshot.toString(), holder);
   }
 
   /** See {@link Snapshots#holdWhileOpen}. */
   public Snapshots.Hold holdWhileOpen(VolumeName snapshot) throws AshlarException {
-    requireKind(snapshot, true);
+    snapshot.requireSnapshot();
     return catalog.holdWhileOpen(snapshot);
   }
 
@@ -443,7 +440,7 @@ public final class Volumes {
    * @param every zero ends the schedule
    */
   public void schedule(VolumeName name, Duration every, int keep) throws AshlarException {
-    requireKind(name, false);
+    name.requireVolume();
     if (!every.isZero()) {
       var _ = catalog.get(name);
     }
@@ -462,19 +459,10 @@ public final class Volumes {
     return new VolumeDiff(catalog, ioTimeout, before, after);
   }
 
-  /**
-   * A volume, which need not exist yet, as one side of a replication.
-   *
-   * @param notices receives messages for the user
-   */
-  public Replica replica(VolumeName name, Consumer<String> notices) {
-    return new VolumeReplica(this, catalog, name, notices);
-  }
-
   /** Creates a writable volume that shares the data of a snapshot. */
   public void cloneSnapshot(VolumeName snapshot, VolumeName name) throws AshlarException {
-    requireKind(snapshot, true);
-    requireKind(name, false);
+    snapshot.requireSnapshot();
+    name.requireVolume();
     catalog.requireAbsent(name);
     renamer.requireFinished(name);
     long source = identity(snapshot);
@@ -482,14 +470,12 @@ public final class Volumes {
     try (UnfinishedLog file = new UnfinishedLog(catalog, name)) {
       // Another volume that got the name would be able to read the links to the store.
       long inode =
-          catalog.guard(name, 0).call(() -> derivation().derive(snapshot, source, name, file));
+          catalog
+              .guard(name, 0)
+              .call(() -> new LogDerivation(catalog).derive(snapshot, source, name, file));
       catalog.setAttribute(inode, Catalog.ORIGIN, snapshot.toString());
       publish(file, inode, name);
     }
-  }
-
-  LogDerivation derivation() {
-    return new LogDerivation(catalog);
   }
 
   /**
@@ -497,8 +483,8 @@ public final class Volumes {
    * All snapshots are kept.
    */
   public void rollback(VolumeName snapshot) throws AshlarException {
-    requireKind(snapshot, true);
-    var _ = new Rollback(this, catalog, attacher, renamer).run(snapshot, Optional::empty);
+    snapshot.requireSnapshot();
+    var _ = new Rollback(catalog, leases, renamer).run(snapshot, Optional::empty);
   }
 
   /**
@@ -507,8 +493,8 @@ public final class Volumes {
    * nothing, if the state cannot be kept. The result is empty if the volume's file was deleted.
    */
   public Optional<VolumeName> rollbackWithSafety(VolumeName snapshot) throws AshlarException {
-    requireKind(snapshot, true);
-    return new Rollback(this, catalog, attacher, renamer)
+    snapshot.requireSnapshot();
+    return new Rollback(catalog, leases, renamer)
         .run(
             snapshot,
             () -> Optional.of(new SafetySnapshots(catalog).take(snapshot.withoutSnapshot())));
@@ -516,13 +502,13 @@ public final class Volumes {
 
   /** Like {@link #rollback}, but keeps the present state in a new snapshot, which it returns. */
   public Optional<VolumeName> restore(VolumeName snapshot) throws AshlarException {
-    requireKind(snapshot, true);
+    snapshot.requireSnapshot();
     List<String> taken = names().stream().map(VolumeName::snapshot).toList();
     VolumeName safety =
         new VolumeName(
             snapshot.volume(),
             SnapshotNames.unused(Restorer.SAFETY_PREFIX, catalog.world.wallMs(), taken));
-    return new Rollback(this, catalog, attacher, renamer)
+    return new Rollback(catalog, leases, renamer)
         .run(
             snapshot,
             () -> {
@@ -538,7 +524,7 @@ public final class Volumes {
 
   /** The same for the volume with this {@link #identity}. */
   public Optional<String> salvageJournal(VolumeName name, long identity) throws AshlarException {
-    return new Salvager(catalog, attacher).salvageJournal(name, identity);
+    return new Salvager(catalog, leases).salvageJournal(name, identity);
   }
 
   /**
@@ -557,20 +543,7 @@ public final class Volumes {
   public Optional<Salvage.Report> salvage(
       VolumeName name, long identity, boolean keepLaterWrites, LongConsumer progress)
       throws AshlarException {
-    return new Salvager(catalog, attacher).salvage(name, identity, keepLaterWrites, progress);
-  }
-
-  /** Fails with INVALID if a volume is named where a snapshot is needed, or the reverse. */
-  public static void requireKind(VolumeName name, boolean snapshot) throws AshlarException {
-    if (name.isSnapshot() != snapshot) {
-      throw new AshlarException(
-          ErrorCode.INVALID,
-          "Expected "
-              + (snapshot ? "a snapshot, NAME@SNAP" : "a volume name without '@'")
-              + ", but got '"
-              + name
-              + "'");
-    }
+    return new Salvager(catalog, leases).salvage(name, identity, keepLaterWrites, progress);
   }
 
   /** The path of the volume in a locked snapshot of a directory that has the same name, if any. */

@@ -13,6 +13,7 @@ import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.Damage;
 import dev.ashlar.volume.engine.Salvage;
+import dev.ashlar.volume.files.LossFinder;
 import dev.ashlar.volume.files.LostExtents;
 import dev.ashlar.volume.files.StoreName;
 import dev.ashlar.volume.files.VolumeDirectory;
@@ -47,14 +48,14 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
       "A working copy of its log has lost chunks, and the cluster removes that copy by itself";
 
   /** The finder of the last call, which the next one is likely to need. */
-  private record Search(AshlarFileSystem fs, LostChunks chunks, LostExtents.Finder finder) {}
+  private record Search(AshlarFileSystem fs, LostChunks chunks, LossFinder finder) {}
 
   private @Nullable Search last;
 
-  private LostExtents.Finder finder(AshlarFileSystem fs, LostChunks chunks) {
+  private LossFinder finder(AshlarFileSystem fs, LostChunks chunks) {
     Search search = last;
     if (search == null || !search.fs.equals(fs) || !search.chunks.equals(chunks)) {
-      search = new Search(fs, chunks, new LostExtents.Finder(fs, chunks::of));
+      search = new Search(fs, chunks, new LossFinder(fs, chunks::of));
       last = search;
     }
     return search.finder;

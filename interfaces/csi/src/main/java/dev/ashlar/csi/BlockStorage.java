@@ -11,6 +11,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeInfo;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -59,7 +60,7 @@ record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
       return "";
     }
     try (AttachedVolume volume =
-        volumes.attachReadOnly(id.volumeName(), () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+        volumes.attachReadOnly(id.volumeName(), () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       volume.read(0, start.slice(0, (int) Math.min(start.capacity(), volume.size())));
     }
     if (start.getInt(0) == XFS_MAGIC) {

@@ -37,8 +37,8 @@ import dev.ashlar.torture.Await;
 import dev.ashlar.volume.VolumeConnection;
 import dev.ashlar.volume.VolumeHost;
 import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.attachment.Attachments;
+import dev.ashlar.volume.engine.VolumeConfig;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.InputStream;
@@ -210,11 +210,12 @@ class ControllerTest {
     String id = csi.create("v", RAW, MIB, "");
     VolumeName name = Id.parse(id).orElseThrow().volumeName();
     VolumeHost gateway =
-        new VolumeHost(new BlockStorage(fs).volumes(), Volumes.DEFAULT_MEMORY_BYTES, true);
+        new VolumeHost(new BlockStorage(fs).volumes(), VolumeConfig.DEFAULT_MEMORY_BYTES, true);
     try (VolumeConnection _ = gateway.connect(name, false, "a guest")) {
       fails(Status.Code.FAILED_PRECONDITION, () -> csi.delete(id));
     }
-    try (var _ = new BlockStorage(fs).volumes().attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+    try (var _ =
+        new BlockStorage(fs).volumes().attach(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       fails(Status.Code.FAILED_PRECONDITION, () -> csi.delete(id));
     }
     new Cluster(fs).collectAll();
@@ -355,7 +356,7 @@ class ControllerTest {
             .volumes()
             .attach(
                 Id.parse(small.getVolumeId()).orElseThrow().volumeName(),
-                () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+                () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       volume.write(0, UTF_8.encode("XFSB"));
     }
     fails(

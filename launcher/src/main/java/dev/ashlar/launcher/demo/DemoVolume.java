@@ -8,6 +8,7 @@ import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -37,7 +38,7 @@ final class DemoVolume implements AutoCloseable {
     current = original.clone();
     volumes = new Volumes(fs, RealWorld.INSTANCE, "ashlar demo", Duration.ofMinutes(1));
     volumes.create(NAME, SIZE, "");
-    volume = volumes.attach(NAME, () -> Volumes.DEFAULT_MEMORY_BYTES);
+    volume = volumes.attach(NAME, () -> VolumeConfig.DEFAULT_MEMORY_BYTES);
   }
 
   String snapshotAndOverwrite() throws IOException {
@@ -62,7 +63,7 @@ final class DemoVolume implements AutoCloseable {
   String verify() throws IOException {
     compare(NAME, volume, current);
     try (AttachedVolume snapshot =
-        volumes.attachReadOnly(SNAPSHOT, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+        volumes.attachReadOnly(SNAPSHOT, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       compare(SNAPSHOT, snapshot, original);
     }
     return "the volume has every overwrite, the snapshot has the original bytes";

@@ -19,6 +19,7 @@ import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.internal.JobNote;
 import dev.ashlar.replication.internal.ReplicationJob;
 import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.VolumeReplica;
 import dev.ashlar.volume.Volumes;
 import java.io.IOException;
 import java.time.Duration;
@@ -75,7 +76,7 @@ public final class SiteAccess {
    */
   Replica replica(String name) {
     return isVolume(name)
-        ? volumes.replica(new VolumeName(name, ""), notices)
+        ? new VolumeReplica(volumes, new VolumeName(name, ""), notices)
         : new DirectoryReplica(fs, world, name, notices);
   }
 

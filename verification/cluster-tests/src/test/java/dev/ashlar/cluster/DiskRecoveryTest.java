@@ -21,6 +21,7 @@ import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -76,7 +77,7 @@ class DiskRecoveryTest {
         FixtureFiles.put(fs, "deleted", FixtureFiles.bytes(7, 200_000), "");
         volumes(fs).create(VOLUME, SIZE, "");
         try (AttachedVolume device =
-            volumes(fs).attach(VOLUME, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+            volumes(fs).attach(VOLUME, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
           for (int generation = 1; generation <= 3; generation++) {
             overwrite(device, generation);
             cluster.run("metadata", "backup", credentials).mustSucceed();
@@ -115,7 +116,8 @@ class DiskRecoveryTest {
       cluster.run("metadata", "accept", "--yes", credentials).mustSucceed();
       cluster.run("metadata", "purge", "--yes", credentials).mustSucceed();
       try (AshlarFileSystem fs = cluster.connect();
-          AttachedVolume device = volumes(fs).attach(VOLUME, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+          AttachedVolume device =
+              volumes(fs).attach(VOLUME, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
         FixtureFiles.expect(fs, "deleted", FixtureFiles.bytes(7, 200_000));
         ByteBuffer content = ByteBuffer.allocate(SIZE);
         device.read(0, content);

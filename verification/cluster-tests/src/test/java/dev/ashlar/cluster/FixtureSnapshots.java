@@ -19,7 +19,9 @@ import dev.ashlar.replication.StreamReader;
 import dev.ashlar.replication.StreamWriter;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.VolumeReplica;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -74,9 +76,12 @@ final class FixtureSnapshots {
                 device.write(4096, ByteBuffer.wrap(NEW));
                 return 1 << 20;
               });
-      Replica volume = volumes(fs).replica(VOLUME, _ -> {});
+      Replica volume = new VolumeReplica(volumes(fs), VOLUME, _ -> {});
       store(fs, "volume.stream", volume, null, volume.snapshot("a", true));
-      receive(fs, "volume.stream", volumes(fs).replica(new VolumeName("received", ""), _ -> {}));
+      receive(
+          fs,
+          "volume.stream",
+          new VolumeReplica(volumes(fs), new VolumeName("received", ""), _ -> {}));
       fs.snapshots()
           .schedule(
               new TreeCommand.SetSchedule(
@@ -116,14 +121,15 @@ final class FixtureSnapshots {
           fs.getxattr(fs.resolve("/" + top + "/.snapshots/b/file").attr().inode(), "user.note"));
       assertEquals("file", fs.readlink(fs.resolve("/" + top + "/sub/moved", false).attr().inode()));
     }
-    receive(fs, "volume.stream", volumes(fs).replica(new VolumeName("copy", ""), _ -> {}));
+    receive(
+        fs, "volume.stream", new VolumeReplica(volumes(fs), new VolumeName("copy", ""), _ -> {}));
     for (String name : List.of("received", "copy")) {
       VolumeName volume = new VolumeName(name, "");
       assertEquals(
-          volumes(fs).replica(VOLUME, _ -> {}).named("a").guid(),
-          volumes(fs).replica(volume, _ -> {}).named("a").guid());
+          new VolumeReplica(volumes(fs), VOLUME, _ -> {}).named("a").guid(),
+          new VolumeReplica(volumes(fs), volume, _ -> {}).named("a").guid());
       try (AttachedVolume device =
-          volumes(fs).attachReadOnly(volume, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+          volumes(fs).attachReadOnly(volume, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
         ByteBuffer content = ByteBuffer.allocate(NEW.length);
         device.read(4096, content);
         assertArrayEquals(NEW, content.array());

@@ -14,6 +14,7 @@ import dev.ashlar.volume.VolumeConnection;
 import dev.ashlar.volume.VolumeHost;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -79,7 +80,7 @@ class GatewayMemoryTest {
         volume.write(0, ByteBuffer.wrap(content));
       }
       volumes(fs).snapshot(snapshot);
-      VolumeHost host = new VolumeHost(volumes(fs), Volumes.DEFAULT_MEMORY_BYTES, true);
+      VolumeHost host = new VolumeHost(volumes(fs), VolumeConfig.DEFAULT_MEMORY_BYTES, true);
       try (VolumeConnection client = host.connect(snapshot, true, "client")) {
         int offset = 2 << 20;
         var _ = read(client, 0, offset);

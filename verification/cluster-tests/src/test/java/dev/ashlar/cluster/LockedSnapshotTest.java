@@ -25,6 +25,7 @@ import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -85,7 +86,8 @@ class LockedSnapshotTest {
   }
 
   private static void assertContent(VolumeName name) throws IOException {
-    try (AttachedVolume volume = volumes.attachReadOnly(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+    try (AttachedVolume volume =
+        volumes.attachReadOnly(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       ByteBuffer read = ByteBuffer.allocate(CONTENT.length);
       volume.read(0, read);
       assertArrayEquals(CONTENT, read.array());
@@ -174,7 +176,8 @@ class LockedSnapshotTest {
       for (int i = 0; i < 3; i++) {
         volumes.rollback(
             new VolumeName("churn", "empty")); // each snapshot alone is below the bound
-        try (AttachedVolume device = volumes.attach(volume, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+        try (AttachedVolume device =
+            volumes.attach(volume, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
           device.write(0, ByteBuffer.wrap(FixtureFiles.bytes(i, 1 << 20)));
           device.flush();
         }

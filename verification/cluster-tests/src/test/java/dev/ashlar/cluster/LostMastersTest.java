@@ -40,7 +40,9 @@ import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replicator;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.VolumeReplica;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -390,7 +392,7 @@ class LostMastersTest {
     try (AshlarFileSystem fs = start(1, false);
         PosixFileSystem posix = new PosixFileSystem(fs)) {
       volumes(fs).create(VOLUME, 1 << 20, "");
-      AttachedVolume device = volumes(fs).attach(VOLUME, () -> Volumes.DEFAULT_MEMORY_BYTES);
+      AttachedVolume device = volumes(fs).attach(VOLUME, () -> VolumeConfig.DEFAULT_MEMORY_BYTES);
       OpenFile log = posix.create(Attr.ROOT, "log", 0644, new Owner(0, 0), true);
       long inode = fs.lookup(Attr.ROOT, "log").inode();
       write(device, 0, 1);
@@ -431,7 +433,7 @@ class LostMastersTest {
     }
     try (AshlarFileSystem fs = cluster.connect();
         AttachedVolume device =
-            volumes(fs).attachReadOnly(VOLUME, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+            volumes(fs).attachReadOnly(VOLUME, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       FixtureFiles.expect(fs, "log", new byte[] {1, 6});
       ByteBuffer content = ByteBuffer.allocate(6 * BLOCK);
       device.read(0, content);
@@ -444,7 +446,8 @@ class LostMastersTest {
     try (AshlarFileSystem fs = start(1, false)) {
       Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofMinutes(2));
       volumes.create(VOLUME, 1 << 20, "");
-      try (AttachedVolume device = volumes.attach(VOLUME, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+      try (AttachedVolume device =
+          volumes.attach(VOLUME, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
         for (int block = 0; block < 5; block++) {
           write(device, block, block);
         }
@@ -480,7 +483,7 @@ class LostMastersTest {
     for (Function<AshlarFileSystem, Replica> side :
         List.<Function<AshlarFileSystem, Replica>>of(
             fs -> new DirectoryReplica(fs, RealWorld.INSTANCE, "/tree", _ -> {}),
-            fs -> volumes(fs).replica(VOLUME, _ -> {}))) {
+            fs -> new VolumeReplica(volumes(fs), VOLUME, _ -> {}))) {
       Replicator job =
           new Replicator(
               RealWorld.INSTANCE,
@@ -498,7 +501,8 @@ class LostMastersTest {
   private static void change(AshlarFileSystem fs, int seed, int blocks) throws IOException {
     FixtureFiles.put(fs, "new", FixtureFiles.bytes(seed, blocks * BLOCK), "");
     fs.rename(Attr.ROOT, "new", fs.mkdirs("/tree", 0755).inode(), "file-" + seed, true, false);
-    try (AttachedVolume device = volumes(fs).attach(VOLUME, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+    try (AttachedVolume device =
+        volumes(fs).attach(VOLUME, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       device.write((long) seed * BLOCK, ByteBuffer.wrap(FixtureFiles.bytes(seed, blocks * BLOCK)));
     }
   }
@@ -511,7 +515,7 @@ class LostMastersTest {
     List<ByteBuffer> images = new ArrayList<>();
     for (AshlarFileSystem fs : List.of(first, second)) {
       try (AttachedVolume device =
-          volumes(fs).attachReadOnly(VOLUME, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+          volumes(fs).attachReadOnly(VOLUME, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
         images.add(ByteBuffer.allocate((int) device.size()));
         device.read(0, images.getLast());
       }

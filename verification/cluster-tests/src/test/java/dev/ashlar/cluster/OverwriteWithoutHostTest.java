@@ -21,6 +21,7 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -52,7 +53,7 @@ class OverwriteWithoutHostTest {
       long inode = FixtureFiles.put(fs, "image", image, "").inode();
       Compactor compactor = new Compactor(fs);
       int files = 0;
-      try (AttachedVolume volume = volumes.attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+      try (AttachedVolume volume = volumes.attach(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
         volume.write(0, ByteBuffer.wrap(image));
         volume.flush();
         while (storedBytes(fs) < 0.75 * fs.statfs().usableBytes()) {
@@ -91,7 +92,7 @@ class OverwriteWithoutHostTest {
       }
       FixtureFiles.expect(fs, "image", image);
       try (AttachedVolume volume =
-          volumes.attachReadOnly(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+          volumes.attachReadOnly(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
         ByteBuffer content = ByteBuffer.allocate(IMAGE_BYTES);
         volume.read(0, content);
         assertArrayEquals(image, content.array());

@@ -24,7 +24,8 @@ import dev.ashlar.replication.internal.ReplicationJob;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.VolumeReplica;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -85,7 +86,7 @@ class ReplicationJobTest {
 
     Replica replica() {
       return volume
-          ? site.volumes.replica(new VolumeName(name, ""), _ -> {})
+          ? new VolumeReplica(site.volumes, new VolumeName(name, ""), _ -> {})
           : new DirectoryReplica(site.fs, RealWorld.INSTANCE, name, _ -> {});
     }
 
@@ -109,7 +110,7 @@ class ReplicationJobTest {
       ByteBuffer bytes = ByteBuffer.wrap(FixtureFiles.bytes(seed, BYTES));
       if (volume) {
         try (AttachedVolume device =
-            site.volumes.attach(VolumeName.parse(name), () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+            site.volumes.attach(VolumeName.parse(name), () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
           device.write(0, bytes);
         }
       } else {
@@ -134,7 +135,7 @@ class ReplicationJobTest {
       if (volume) {
         try (AttachedVolume device =
             site.volumes.attachReadOnly(
-                new VolumeName(name, snapshot), () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+                new VolumeName(name, snapshot), () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
           device.read(0, bytes);
         }
       } else {

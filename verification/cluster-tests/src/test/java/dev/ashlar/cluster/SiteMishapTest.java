@@ -25,6 +25,7 @@ import dev.ashlar.replication.Restorer;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.VolumeReplica;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -391,7 +392,7 @@ class SiteMishapTest extends SiteJobs {
     Replica replica =
         directory
             ? new DirectoryReplica(site.fs, RealWorld.INSTANCE, name, _ -> {})
-            : site.volumes.replica(VolumeName.parse(name), _ -> {});
+            : new VolumeReplica(site.volumes, VolumeName.parse(name), _ -> {});
     for (Replica.Point each : replica.snapshots()) {
       if (each.name().startsWith(Restorer.SAFETY_PREFIX)
           && read(site, name + (directory ? "/.snapshots/" : "@") + each.name()) == value) {

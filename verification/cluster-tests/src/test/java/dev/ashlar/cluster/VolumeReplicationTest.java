@@ -20,8 +20,10 @@ import dev.ashlar.torture.Await;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeDiff;
 import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.VolumeReplica;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.MapComparison;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -58,8 +60,8 @@ class VolumeReplicationTest {
   private final Random random = Seed.random();
   private final VolumeName name = new VolumeName("v" + ++tests, "");
   private final VolumeName copyName = new VolumeName(name + "-copy", "");
-  private final Replica source = volumes.replica(name, _ -> {});
-  private final Replica copy = volumes.replica(copyName, _ -> {});
+  private final Replica source = new VolumeReplica(volumes, name, _ -> {});
+  private final Replica copy = new VolumeReplica(volumes, copyName, _ -> {});
 
   @BeforeAll
   static void start() throws IOException {
@@ -84,7 +86,7 @@ class VolumeReplicationTest {
   /** Returns the blocks that were touched. */
   private BitSet write(VolumeName volume, int count) throws IOException {
     BitSet touched = new BitSet();
-    try (AttachedVolume device = volumes.attach(volume, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+    try (AttachedVolume device = volumes.attach(volume, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       for (int i = 0; i < count; i++) {
         int block = random.nextInt((int) (device.size() / BLOCK) - 2);
         int blocks = 1 + random.nextInt(2);
@@ -103,7 +105,7 @@ class VolumeReplicationTest {
 
   private static byte[] content(String volume) throws IOException {
     try (AttachedVolume device =
-        volumes.attachReadOnly(VolumeName.parse(volume), () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+        volumes.attachReadOnly(VolumeName.parse(volume), () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       ByteBuffer all = ByteBuffer.allocate((int) device.size());
       device.read(0, all);
       return all.array();
@@ -166,7 +168,7 @@ class VolumeReplicationTest {
     for (int i = 1; i <= 2; i++) {
       VolumeName clone = VolumeName.parse(name + "-" + i);
       volumes.cloneSnapshot(VolumeName.parse(name + "@a"), clone);
-      try (AttachedVolume device = volumes.attach(clone, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+      try (AttachedVolume device = volumes.attach(clone, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
         device.write(0, ByteBuffer.wrap(FixtureFiles.bytes(i, BLOCK)));
       }
     }
@@ -231,7 +233,7 @@ class VolumeReplicationTest {
   @Test
   void anInterruptedTransferSendsOnlyTheRest() throws IOException {
     volumes.resize(name, 128 << 20, false);
-    try (AttachedVolume device = volumes.attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+    try (AttachedVolume device = volumes.attach(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       device.write(SIZE, ByteBuffer.wrap(FixtureFiles.bytes(1, 70 << 20)));
     }
     AtomicLong sent = new AtomicLong();
@@ -271,8 +273,7 @@ class VolumeReplicationTest {
     for (String volume : List.of("origin", "clone")) {
       try (InputStream in =
           getClass().getResourceAsStream("/compat/volume-" + volume + ".stream")) {
-        volumes
-            .replica(VolumeName.parse("stored-" + volume), _ -> {})
+        new VolumeReplica(volumes, VolumeName.parse("stored-" + volume), _ -> {})
             .receive(new StreamReader(in), false, _ -> {});
       }
     }
@@ -294,7 +295,7 @@ class VolumeReplicationTest {
         "1798545600000000000".getBytes(StandardCharsets.UTF_8),
         false,
         true);
-    Replica received = volumes.replica(VolumeName.parse("stored-clone"), _ -> {});
+    Replica received = new VolumeReplica(volumes, VolumeName.parse("stored-clone"), _ -> {});
     assertEquals(1_798_545_600_000_000_000L, received.named("monday").createdNs());
   }
 
@@ -357,7 +358,7 @@ class VolumeReplicationTest {
   void commandsSendChangesAndReplaceAChangedCopyOnlyByForce() throws IOException {
     source.snapshot("a", true);
     pipe(name + "@a", "").mustSucceed();
-    try (AttachedVolume device = volumes.attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+    try (AttachedVolume device = volumes.attach(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       device.trim(0, SIZE / 2);
     }
     write(name, 5);
@@ -375,7 +376,7 @@ class VolumeReplicationTest {
   void aSnapshotOfAllVolumesCanBeReadClonedAndRolledBackTo() throws IOException {
     long directory = fs.resolve("/.volumes").attr().inode();
     byte[] frozen;
-    try (AttachedVolume device = volumes.attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+    try (AttachedVolume device = volumes.attach(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       device.write(0, ByteBuffer.wrap(FixtureFiles.bytes(2, BLOCK)));
       device.flush();
       fs.snapshots().create(directory, "group");

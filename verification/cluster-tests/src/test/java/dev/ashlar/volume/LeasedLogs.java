@@ -4,7 +4,6 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.volume.log.PipelinedLogFile;
-import java.time.Duration;
 import org.jspecify.annotations.NullMarked;
 
 /** Gives the tests of whole clusters access to a {@link LeasedLog}. */
@@ -14,12 +13,11 @@ public final class LeasedLogs {
 
   public static PipelinedLogFile lease(AshlarFileSystem fs, VolumeName name)
       throws AshlarException {
-    return new Attacher(new Catalog(fs, RealWorld.INSTANCE), "test", Duration.ZERO)
-        .leaseAfterWriter(name);
+    return new LeaseAcquirer(new Catalog(fs, RealWorld.INSTANCE), Writer.of("test"))
+        .acquireAfterWriter(name);
   }
 
   /** Ends the lease but leaves the writer's token, as an expiry does. */
-  @SuppressWarnings("deprecation")
   public static void expire(AshlarFileSystem admin, PipelinedLogFile log) throws AshlarException {
     long inode = ((LeasedLog) log).inode();
     admin.internal().breakLease(inode, Catalog.WRITER, admin.getxattr(inode, Catalog.WRITER));

@@ -122,7 +122,9 @@ public final class Volume implements BlockDevice {
   /** The parts of this volume that concern its store. For Ashlar's own use. */
   public Layering layering() {
     WritePath path = writePath;
-    return new VolumeLayering(this, path == null ? null : path.file);
+    return path == null
+        ? new VolumeLayering(this::state, null, null)
+        : new VolumeLayering(this::state, path.file, path.writer);
   }
 
   /**

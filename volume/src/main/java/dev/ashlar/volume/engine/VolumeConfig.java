@@ -32,6 +32,9 @@ public record VolumeConfig(
     LongSupplier clock,
     Executor readers,
     Runnable onBatchFull) {
+  /** Memory for the buffered writes and cached map pages of a process. */
+  public static final long DEFAULT_MEMORY_BYTES = 160L << 20;
+
   /** Enough to go on accepting writes while a whole segment is committed. */
   private static final long MAX_BUFFER_BYTES = 48L << 20;
 
@@ -48,6 +51,11 @@ public record VolumeConfig(
         world::nanoTime,
         task -> world.startLight("volume-read", task),
         onBatchFull);
+  }
+
+  /** For a volume that a command or a job opens briefly, and that needs no reserve. */
+  public static VolumeConfig offline(World world, long memoryBytes) {
+    return standard(world, 0, () -> memoryBytes, () -> {});
   }
 
   long bufferBytes() {

@@ -7,23 +7,28 @@ import dev.ashlar.volume.base.BaseImage;
 import dev.ashlar.volume.base.LogBase;
 import dev.ashlar.volume.log.LogFile;
 import dev.ashlar.volume.log.LogSource;
+import dev.ashlar.volume.log.LogWriter;
 import dev.ashlar.volume.log.SegmentTable;
 import dev.ashlar.volume.map.BlockMap;
 import dev.ashlar.volume.map.Extent;
 import dev.ashlar.volume.store.Layering;
 import java.util.Objects;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Implements {@link Layering} for an open {@link Volume}. The store that holds the volume's
- * snapshots can read its block map, and give it a new <i>base</i>: the state in the store that
- * supplies the blocks which the map lacks.
+ * Implements {@link Layering} for an open volume. The store that holds the volume's snapshots can
+ * read its block map, and give it a new <i>base</i>: the state in the store that supplies the
+ * blocks which the map lacks.
  *
  * @param file null if the volume is read-only
+ * @param writer null if the volume is read-only
  */
-record VolumeLayering(Volume volume, @Nullable LogFile file) implements Layering {
+record VolumeLayering(
+    Supplier<VolumeState> current, @Nullable LogFile file, @Nullable LogWriter writer)
+    implements Layering {
   private VolumeState state() {
-    return volume.state();
+    return current.get();
   }
 
   @Override
@@ -38,7 +43,7 @@ record VolumeLayering(Volume volume, @Nullable LogFile file) implements Layering
 
   @Override
   public long blocks() {
-    return volume.logBytes() / BLOCK_BYTES;
+    return state().source.size() / BLOCK_BYTES;
   }
 
   @Override
@@ -88,7 +93,7 @@ record VolumeLayering(Volume volume, @Nullable LogFile file) implements Layering
       }
       state.checkpoint();
     });
-    volume.flush();
+    Objects.requireNonNull(writer).flush();
   }
 
   @Override

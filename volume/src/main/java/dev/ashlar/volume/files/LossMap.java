@@ -43,7 +43,7 @@ public final class LossMap {
       String volume,
       PinnedLog log,
       VolumeConfig config,
-      LostExtents.Finder finder,
+      LossFinder finder,
       Consumer<LostPiece> pieces)
       throws AshlarException {
     DamagedLog damaged = new DamagedLog(log);

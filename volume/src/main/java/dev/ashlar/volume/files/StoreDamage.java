@@ -7,7 +7,6 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.volume.log.RangeSet;
 import dev.ashlar.volume.store.EpochWalk;
 import dev.ashlar.volume.store.Version;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -18,18 +17,17 @@ import java.util.Set;
  */
 final class StoreDamage implements EpochWalk.Visitor {
   private final Set<ExtentRequest.Pin> versions;
-  private final Map<Integer, LostExtents> lanes = new HashMap<>();
+  private final Map<Integer, LostExtents> lanes;
   private final RangeSet blocks = new RangeSet();
 
-  private StoreDamage(Set<ExtentRequest.Pin> versions) {
+  private StoreDamage(Set<ExtentRequest.Pin> versions, Map<Integer, LostExtents> lanes) {
     this.versions = versions;
+    this.lanes = lanes;
   }
 
-  static StoreDamage find(PinnedStore store, LostExtents.Finder finder) throws AshlarException {
-    StoreDamage damage = new StoreDamage(store.versions());
-    for (int lane : store.laneNumbers()) {
-      damage.lanes.put(lane, finder.in(store.lane(lane).reader().attr()));
-    }
+  static StoreDamage find(PinnedStore store, Map<Integer, LostExtents> lanes)
+      throws AshlarException {
+    StoreDamage damage = new StoreDamage(store.versions(), lanes);
     EpochWalk.runAll(store.index(), store.root(), damage);
     return damage;
   }

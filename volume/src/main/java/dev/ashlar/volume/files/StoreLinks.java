@@ -152,7 +152,7 @@ public record StoreLinks(VolumeDirectory directory, String volume) {
         var _ = directory.fs().cloneFile(link.file().inode(), directory.inode(), name, options);
       }
       try (OpenFile file = new OpenFile(directory.fs(), log)) {
-        Volume.open(file, VolumeConfig.standard(directory.world(), 0, () -> MEMORY_BYTES, () -> {}))
+        Volume.open(file, VolumeConfig.offline(directory.world(), MEMORY_BYTES))
             .layering()
             .rebase(new LogBase(store, base.epoch(), base.floor()));
       }

@@ -32,15 +32,6 @@ import org.jspecify.annotations.Nullable;
  * from getting its new base.
  */
 final class Absorber {
-  /** The errors for which a log is to blame, so that the others need not wait for it. */
-  static final Set<ErrorCode> BAD_LOG =
-      Set.of(
-          ErrorCode.CORRUPT,
-          ErrorCode.DATA_LOST,
-          ErrorCode.INVALID,
-          ErrorCode.TOO_LARGE,
-          ErrorCode.UNSUPPORTED_VERSION,
-          ErrorCode.VERSION_GONE);
 
   private final long id;
   private final Inventory inventory;
@@ -171,7 +162,7 @@ final class Absorber {
     try {
       frozen.put(own, FrozenLog.of(inventory.directory(), id, own));
     } catch (AshlarException e) {
-      if (StoreMaintenance.isRace(e)) {
+      if (Failures.isRace(e)) {
         throw e;
       }
       inventory.fail(own, e); // its journal may be on disks that are away
@@ -191,7 +182,7 @@ final class Absorber {
         current.close();
         return;
       }
-      if (!(e instanceof AshlarException known) || BAD_LOG.contains(known.code())) {
+      if (!(e instanceof AshlarException known) || Failures.isBadLog(known)) {
         inventory.fail(log, e);
         if (current.hasBegun()) {
           throw new AshlarException(ErrorCode.CONFLICT, log.name + " cannot be absorbed", e);

@@ -141,9 +141,7 @@ final class LogImport implements AutoCloseable {
         new PinnedLog(directory.fs(), directory.world(), inode, (_, _) -> BaseImage.EMPTY);
     pinned.add(file);
     return Volume.openReadOnly(
-        file,
-        VolumeConfig.standard(directory.world(), 0, () -> MEMORY_BYTES, () -> {}),
-        MAX_REPLAY_BYTES);
+        file, VolumeConfig.offline(directory.world(), MEMORY_BYTES), MAX_REPLAY_BYTES);
   }
 
   private LogDelta.Predecessor predecessor(StoreRoot.AbsorbedLog before, LogLayer log)

@@ -6,7 +6,7 @@ import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.files.BaseNotice;
-import dev.ashlar.volume.files.LostExtents;
+import dev.ashlar.volume.files.LossFinder;
 import dev.ashlar.volume.files.VolumeDirectory;
 import dev.ashlar.volume.log.RangeSet;
 import dev.ashlar.volume.store.StoreRoot;
@@ -73,7 +73,7 @@ final class LossRepair {
   }
 
   private RangeSet lostBytes(Attr file) throws AshlarException {
-    return LostExtents.known(inventory.directory().fs(), file.inode());
+    return LossFinder.known(inventory.directory().fs(), file.inode());
   }
 
   private boolean scanStore() throws AshlarException {

@@ -27,8 +27,7 @@ record SnapshotStub(VolumeDirectory directory, Inventory.Log snapshot, long stor
             snapshot.volume, StoreName.Kind.STUB, store, StoreName.random(directory.world()));
     long inode = fs.mknod(directory.inode(), stub.toString(), 0600, snapshot.file.policy()).inode();
     try (OpenFile file = new OpenFile(fs, inode)) {
-      VolumeConfig config =
-          VolumeConfig.standard(directory.world(), 0, () -> MEMORY_BYTES, () -> {});
+      VolumeConfig config = VolumeConfig.offline(directory.world(), MEMORY_BYTES);
       var _ = Volume.create(file, volumeBytes, config, base);
     }
     byte[] notice = BaseNotice.repeating(base, volumeBytes).encode();

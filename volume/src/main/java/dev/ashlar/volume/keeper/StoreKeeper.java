@@ -241,7 +241,7 @@ public final class StoreKeeper {
     } catch (AshlarException | RuntimeException e) {
       family.abort();
       if (e instanceof AshlarException known
-          && StoreMaintenance.isRace(known)
+          && Failures.isRace(known)
           && races.merge(id, 1, Integer::sum) <= MAX_RACES) {
         LOG.debug("The files of a store have changed: {}", e.getMessage());
         return true;

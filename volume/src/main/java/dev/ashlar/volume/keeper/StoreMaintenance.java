@@ -175,7 +175,7 @@ final class StoreMaintenance {
     try {
       head.follow(cluster, handle.root());
     } catch (AshlarException e) {
-      if (!Absorber.BAD_LOG.contains(e.code())) {
+      if (!Failures.isBadLog(e)) {
         throw e;
       }
       if (e.code() != ErrorCode.DATA_LOST) { // health reports that, with its remedy
@@ -217,14 +217,6 @@ final class StoreMaintenance {
     return (reclaims || deletions.bytes() > 0) && shortOfSpace
         ? BaseNotice.Pressure.RECLAIMING
         : BaseNotice.Pressure.NONE;
-  }
-
-  /** Whether a failure may only mean that a command, a writer or a deletion was not in step. */
-  static boolean isRace(AshlarException e) {
-    return switch (e.code()) {
-      case NOT_FOUND, EXISTS, CONFLICT, LEASE_LOST, NO_SPACE -> true;
-      default -> false;
-    };
   }
 
   /** Drops what has not been committed. */

@@ -178,7 +178,7 @@ final class Sweeper {
             && now - defragmentedNs >= recheckPauseNs
             && (inputs.overdue || (inputs.idle && current.hasMuchUnsorted()));
     open.files.forgetSnapshots();
-    Sweep next = current.next(inputs.rested, defragment).orElse(null);
+    Sweep next = Sweep.next(current, inputs.rested, defragment).orElse(null);
     workedNs = 0;
     if (next != null) {
       next.resumeAt(resumeBlock);

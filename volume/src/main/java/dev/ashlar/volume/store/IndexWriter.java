@@ -42,6 +42,12 @@ final class IndexWriter {
     return page;
   }
 
+  /** Appends the root, and the block that points to it. */
+  void appendRoot() throws AshlarException {
+    PageRef record = append(root.encode(), StoreRoot.NO_EPOCH);
+    var _ = append(StoreRoot.trailer(record), StoreRoot.NO_EPOCH);
+  }
+
   /**
    * Gives leaves new versions.
    *

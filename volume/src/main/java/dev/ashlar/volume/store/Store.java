@@ -179,7 +179,7 @@ public final class Store {
         .forEach(each -> root.lanes.add(Version.lane(each.start)));
     // The table still lists the dead segments, so that a crash cannot keep them from being punched.
     root.segments = index.append(segments.encode(), 0);
-    root.appendTo(index);
+    index.appendRoot();
     files.syncIndex();
     punch(dead);
     freedBlocks += dead.stream().mapToLong(each -> each.written).sum();

@@ -31,7 +31,7 @@ public final class StoreRoot {
   private static final int FORMAT = 1;
 
   /** A pointer names the newest epoch below it. Records outside the tree have none. */
-  private static final int NO_EPOCH = 0;
+  static final int NO_EPOCH = 0;
 
   /** The bases of absorbed logs are recorded without the id of their store. */
   private static final long UNRECORDED_STORE = 0;
@@ -136,11 +136,12 @@ public final class StoreRoot {
     return NumberList.decode(bytes, "root of its store", record.position());
   }
 
-  void appendTo(IndexWriter index) throws AshlarException {
+  /** The last block of an index, which points to the encoded root. */
+  static ByteBuffer trailer(PageRef root) {
     NumberList trailer = new NumberList();
     trailer.add(FORMAT);
-    index.append(encode(), NO_EPOCH).encode(trailer);
-    var _ = index.append(trailer.encode(), NO_EPOCH);
+    root.encode(trailer);
+    return trailer.encode();
   }
 
   public boolean keeps(long epoch) {
@@ -170,7 +171,7 @@ public final class StoreRoot {
     return storedBlocks * BLOCK_BYTES;
   }
 
-  private ByteBuffer encode() {
+  ByteBuffer encode() {
     NumberList out = new NumberList();
     tree.root().encode(out);
     out.add(tree.height());

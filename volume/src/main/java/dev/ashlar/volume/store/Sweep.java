@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 
@@ -51,11 +52,17 @@ public final class Sweep {
   private int uncommittedSteps;
   private long defragmentedBlocks;
 
-  Sweep(Store store, SweepPolicy policy, Set<Long> victims, boolean defragments) {
-    this.store = store;
+  /** Starts the sweep that is due, if any; see {@link SweepPolicy#next}. */
+  public static Optional<Sweep> next(SweepPolicy policy, boolean recount, boolean defragment)
+      throws AshlarException {
+    return policy.next(recount, defragment).map(plan -> new Sweep(policy, plan));
+  }
+
+  private Sweep(SweepPolicy policy, SweepPolicy.Plan plan) {
     this.policy = policy;
-    this.victims = victims;
-    this.defragments = defragments;
+    store = policy.store;
+    victims = plan.victims();
+    defragments = plan.defragments();
     mover = new Mover(store, policy.segmentFill(), policy.unreadable);
     counted = store.root.epochs();
     suspectAtStart = store.root.suspectBlocks;

@@ -67,12 +67,19 @@ public final class SweepPolicy {
   public record Conditions(
       double freeShare, long availableBytes, int segmentFill, boolean degraded, boolean idle) {}
 
+  /**
+   * The work of one sweep.
+   *
+   * @param victims the segments that it empties
+   */
+  record Plan(Set<Long> victims, boolean defragments) {}
+
   /** Segments with lost data. */
   final Set<Long> unreadable;
 
   LostParts lost = new LostParts(new HashSet<>());
 
-  private final Store store;
+  final Store store;
   private final Map<Long, Boolean> shared = new HashMap<>();
   private Conditions conditions;
   private boolean metFrozen;
@@ -101,13 +108,13 @@ public final class SweepPolicy {
    * @param recount whether it is time to bring the figures of the epochs up to date
    * @param defragment whether there is time to defragment
    */
-  public Optional<Sweep> next(boolean recount, boolean defragment) throws AshlarException {
+  Optional<Plan> next(boolean recount, boolean defragment) throws AshlarException {
     shared.clear();
     metFrozen = false;
     Set<Long> victims = damagedSegments();
     if (lost.isInIndex() || !victims.isEmpty()) {
       victims.addAll(victims());
-      return Optional.of(new Sweep(store, this, victims, false));
+      return Optional.of(new Plan(victims, false));
     }
     victims = victims();
     boolean defragments =
@@ -116,7 +123,7 @@ public final class SweepPolicy {
             || defragments
             || hasSuspects()
             || (recount && (store.root.changed || indexHasGarbage()))
-        ? Optional.of(new Sweep(store, this, victims, defragments))
+        ? Optional.of(new Plan(victims, defragments))
         : Optional.empty();
   }
 

@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.log.SegmentTable;
 import dev.ashlar.volume.memory.VolumeMemory;
 import java.nio.ByteBuffer;
@@ -56,7 +55,7 @@ class VolumeMemoryTest {
 
   @Test
   void sixtyFourVolumesOfFourTibFitIntoTheDefault() throws AshlarException {
-    long total = Volumes.DEFAULT_MEMORY_BYTES / 6 * 5; // beside a full extent cache
+    long total = VolumeConfig.DEFAULT_MEMORY_BYTES / 6 * 5; // beside a full extent cache
     VolumeMemory memory = new VolumeMemory(() -> total);
     MemoryLog log = fullLog();
     List<Volume> volumes = new ArrayList<>();

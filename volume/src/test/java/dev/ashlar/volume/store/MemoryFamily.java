@@ -141,7 +141,8 @@ final class MemoryFamily implements StoreFiles {
   Optional<Sweep> nextSweep(double freeShare, boolean idle) throws AshlarException {
     var conditions =
         new SweepPolicy.Conditions(freeShare, 1L << 40, config.segmentBlocks(), false, idle);
-    return new SweepPolicy(store, conditions, new HashSet<>()).next(idle || alwaysRecounts, idle);
+    return Sweep.next(
+        new SweepPolicy(store, conditions, new HashSet<>()), idle || alwaysRecounts, idle);
   }
 
   /** Sweeps until nothing is due. */

@@ -18,6 +18,7 @@ import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Damage;
 import dev.ashlar.volume.engine.LenientReader;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -102,7 +103,7 @@ public record ImageExport(Volumes volumes, Terminal terminal) {
   private AttachedVolume attach(VolumeName name, boolean skipErrors) throws IOException {
     try (Progress progress = Progress.start("export", terminal, skipErrors)) {
       progress.stage("searching for the newest readable state");
-      return volumes.attachReadOnly(name, () -> Volumes.DEFAULT_MEMORY_BYTES, skipErrors);
+      return volumes.attachReadOnly(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES, skipErrors);
     }
   }
 

@@ -29,6 +29,7 @@ import dev.ashlar.protocol.rpc.PayloadPool;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.Exposure;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
@@ -84,7 +85,7 @@ public final class NbdCommand extends DescribedCommand {
             "memory",
             "SIZE",
             "for write buffers and map caches; default "
-                + Sizes.human(Volumes.DEFAULT_MEMORY_BYTES)),
+                + Sizes.human(VolumeConfig.DEFAULT_MEMORY_BYTES)),
         CommandOptions.value(
             "io-timeout",
             "DURATION",
@@ -218,7 +219,8 @@ public final class NbdCommand extends DescribedCommand {
     String text = in.text("memory");
     long limit = Runtime.getRuntime().maxMemory() / 3 * 2;
     try {
-      long bytes = text == null ? Math.min(limit, Volumes.DEFAULT_MEMORY_BYTES) : Sizes.parse(text);
+      long bytes =
+          text == null ? Math.min(limit, VolumeConfig.DEFAULT_MEMORY_BYTES) : Sizes.parse(text);
       if (bytes < MIN_MEMORY_BYTES || bytes > limit) {
         throw new UsageException(
             "--memory must be from "

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.volume.VolumeDiff;
 import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.VolumeReplica;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.MapComparison;
 import java.io.IOException;
@@ -145,12 +146,14 @@ final class SnapshotActions {
         call.invocation(),
         snapshot.volume(),
         snapshot.snapshot(),
-        notices -> call.volumes().replica(snapshot.withoutSnapshot(), notices));
+        notices -> new VolumeReplica(call.volumes(), snapshot.withoutSnapshot(), notices));
   }
 
   private static void receive(VolumeCall call) throws UsageException, IOException {
     VolumeName name = call.volume(0);
     SnapshotStreams.receive(
-        call.invocation(), name.volume(), notices -> call.volumes().replica(name, notices));
+        call.invocation(),
+        name.volume(),
+        notices -> new VolumeReplica(call.volumes(), name, notices));
   }
 }

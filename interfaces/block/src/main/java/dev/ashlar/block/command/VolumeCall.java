@@ -125,7 +125,7 @@ public final class VolumeCall implements AutoCloseable {
   private static VolumeName parseName(String text, boolean snapshot) throws UsageException {
     try {
       VolumeName name = VolumeName.parse(text);
-      Volumes.requireKind(name, snapshot);
+      name.requireKind(snapshot);
       return name;
     } catch (AshlarException e) {
       throw new UsageException(String.valueOf(e.getMessage()), e);

@@ -26,6 +26,7 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.volume.VolumeHost;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -87,7 +88,7 @@ public final class MappingProcesses {
 
     static long parseMemory(@Nullable String text) throws UsageException {
       try {
-        long bytes = text == null ? Volumes.DEFAULT_MEMORY_BYTES : Sizes.parse(text);
+        long bytes = text == null ? VolumeConfig.DEFAULT_MEMORY_BYTES : Sizes.parse(text);
         if (bytes < MIN_MEMORY_BYTES || bytes > MAX_MEMORY_BYTES) {
           throw new UsageException(
               "%s must be from %s to %s, as in 1g"
@@ -109,7 +110,7 @@ public final class MappingProcesses {
           arguments.get(0),
           arguments.get(1),
           Duration.parse(arguments.get(2)),
-          hasMemory ? Long.parseLong(arguments.get(3)) : Volumes.DEFAULT_MEMORY_BYTES);
+          hasMemory ? Long.parseLong(arguments.get(3)) : VolumeConfig.DEFAULT_MEMORY_BYTES);
     }
 
     @Nullable Credentials loadCredentials() throws IOException {
@@ -131,7 +132,7 @@ public final class MappingProcesses {
 
     /** Omits the default memory, as releases before 0.7.0 expect. */
     List<String> arguments() {
-      return memoryBytes == Volumes.DEFAULT_MEMORY_BYTES
+      return memoryBytes == VolumeConfig.DEFAULT_MEMORY_BYTES
           ? List.of(cluster, credentials, ioTimeout.toString())
           : List.of(cluster, credentials, ioTimeout.toString(), Long.toString(memoryBytes));
     }

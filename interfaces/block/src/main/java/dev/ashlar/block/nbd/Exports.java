@@ -3,8 +3,8 @@ package dev.ashlar.block.nbd;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.VolumeDiff;
-import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.net.SocketAddress;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -65,6 +65,6 @@ public interface Exports {
 
   /** The memory of the devices, by which the server sizes its request buffers. */
   default long memoryBytes() {
-    return Volumes.DEFAULT_MEMORY_BYTES;
+    return VolumeConfig.DEFAULT_MEMORY_BYTES;
   }
 }

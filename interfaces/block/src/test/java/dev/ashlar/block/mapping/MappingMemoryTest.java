@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.block.mapping.MappingProcesses.Settings;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.VolumeConfig;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -18,7 +18,7 @@ class MappingMemoryTest {
   @Test
   void settingsOfEarlierReleasesGetTheDefault() {
     Settings settings = Settings.parse(List.of("host:1", "", "PT10M", "/var/log/mappings.log"));
-    assertEquals(Volumes.DEFAULT_MEMORY_BYTES, settings.memoryBytes());
+    assertEquals(VolumeConfig.DEFAULT_MEMORY_BYTES, settings.memoryBytes());
     assertEquals(List.of("host:1", "", "PT10M"), settings.arguments());
   }
 
