@@ -52,11 +52,6 @@ final class Catalog {
   /** When a snapshot was received, in nanoseconds of the cluster's time. */
   static final String RECEIVED_AT = "system.volume.received-at";
 
-  /**
-   * Only the previous release reads this. It gives a copy no store while the attribute is absent.
-   */
-  static final String RECEIVER_LEVEL = "system.volume.receiver-level";
-
   /** The size that the volume was last asked to grow to. It also alerts the other gateways. */
   static final String GROW_TO = "system.volume.grow-to";
 

@@ -69,12 +69,9 @@ record DetachedVolumes(Catalog catalog, LeaseAcquirer leases, VolumeCensus censu
       return StoreKeeper.Update.DONE;
     }
     VolumeCensus.Entry entry = census.entry(inode);
-    // The gateway of a client that has not written yet may be too old for a log with a store.
     if (entry == null
         || !entry.isAbandoned(catalog.world.nanoTime())
-        || entry.file.size() != head.bytes()
-        || (!head.base().hasStore()
-            && new ClientRegistry(catalog).writableClient(inode).isPresent())) {
+        || entry.file.size() != head.bytes()) {
       return StoreKeeper.Update.WAITING;
     }
     VolumeConfig config =

@@ -2,7 +2,6 @@ package dev.ashlar.volume;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.internal.concurrent.Retry;
@@ -14,6 +13,7 @@ import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.volume.files.BaseNotice;
 import dev.ashlar.volume.files.LogHead;
+import dev.ashlar.volume.previous.PreviousRelease;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -66,7 +66,7 @@ public final class KeptVolumes {
     try (LeasedLog log = leases.acquireUnused(name, inode, LeaseAcquirer.DETACH_WAIT)) {
       if (sender != null
           && sender.volume() != null
-          && catalog.fs.featureLevel() < FeatureLevel.KEPT_VOLUMES) {
+          && PreviousRelease.deniesKeptVolumes(catalog.fs)) {
         throw KeepPolicy.refusal(
             ErrorCode.UNSUPPORTED_VERSION,
             name,

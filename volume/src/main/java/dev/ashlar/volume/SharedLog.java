@@ -9,6 +9,7 @@ import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.files.LogExtents;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.StoreName;
+import dev.ashlar.volume.migration.OldClones;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
@@ -61,7 +62,7 @@ record SharedLog(Catalog catalog, long inode) {
         .orElse(0);
   }
 
-  /** Searches the whole log if it has no record, because earlier releases cloned without one. */
+  /** Searches the whole log if it has no record, because a clone may have left none. */
   private long confirmedBytes(boolean again) throws AshlarException {
     Optional<String> record = catalog.attribute(inode, CLONED_BYTES);
     long limit =
@@ -103,12 +104,9 @@ record SharedLog(Catalog catalog, long inode) {
 
   private long originBytes() throws AshlarException {
     Optional<String> bytes = catalog.attribute(inode, Catalog.ORIGIN_BYTES);
-    if (bytes.isEmpty() && catalog.attribute(inode, Catalog.ORIGIN).isPresent()) {
-      // An earlier release has made the clone, or rolled it back.
-      bytes = Optional.of(Long.toString(catalog.fs.getattr(inode).size()));
-      catalog.setAttribute(inode, Catalog.ORIGIN_BYTES, bytes.get());
-    }
-    return bytes.map(Long::parseLong).orElse(0L);
+    return bytes.isPresent()
+        ? Long.parseLong(bytes.get())
+        : OldClones.recordOriginBytes(catalog, inode);
   }
 
   /** Records that a clone shares the beginning of this log, whatever becomes of its origin. */

@@ -4,12 +4,12 @@ import dev.ashlar.client.Guard;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.files.FrozenFiles;
+import dev.ashlar.volume.previous.PreviousRelease;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -81,7 +81,7 @@ record SnapshotTaker(Catalog catalog) {
     } else {
       files = sameVolumes.call(() -> new FrozenFiles(catalog.fs).freeze(directory, sources));
     }
-    if (!catalog.hasStores() || catalog.fs.featureLevel() < FeatureLevel.GUARDED_CHANGES) {
+    if (!catalog.hasStores() || PreviousRelease.ignoresGuards(catalog.fs)) {
       requireSameVolumes(snapshots, sources, files);
     }
     return files;

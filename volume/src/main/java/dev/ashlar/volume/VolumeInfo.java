@@ -28,31 +28,6 @@ public record VolumeInfo(
     List<Client> clients,
     @Nullable String damage,
     @Nullable String manager) {
-  /** Without clients, damage or a manager. */
-  public VolumeInfo(
-      String name,
-      long sizeBytes,
-      long usedBytes,
-      long storedBytes,
-      String policy,
-      String modified,
-      @Nullable String origin,
-      @Nullable String servedBy,
-      List<Snapshot> snapshots) {
-    this(
-        name,
-        sizeBytes,
-        usedBytes,
-        storedBytes,
-        policy,
-        modified,
-        origin,
-        servedBy,
-        snapshots,
-        List.of(),
-        null,
-        null);
-  }
 
   /**
    * A connection to a gateway. A gateway with read-only credentials cannot store details, so it is
@@ -68,9 +43,5 @@ public record VolumeInfo(
    * @param created ISO 8601
    * @param freesBytes what removing it would free, before encoding; null if unknown
    */
-  public record Snapshot(String name, String created, @Nullable Long freesBytes) {
-    public Snapshot(String name, String created) {
-      this(name, created, null);
-    }
-  }
+  public record Snapshot(String name, String created, @Nullable Long freesBytes) {}
 }

@@ -3,7 +3,6 @@ package dev.ashlar.volume;
 import dev.ashlar.client.Guard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
@@ -12,6 +11,7 @@ import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.previous.PreviousRelease;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -309,7 +309,7 @@ final class VolumeReceiver implements Replica.Receiver {
 
   private void finish(AttachedVolume volume) throws AshlarException {
     save(volume, Long.MAX_VALUE);
-    catalog.setAttribute(inode, Catalog.RECEIVER_LEVEL, Integer.toString(FeatureLevel.LATEST));
+    PreviousRelease.markReceived(catalog, inode);
     catalog.setAttribute(inode, Catalog.GUID, Long.toString(header.guid()));
     // Record the time: mtime is from a client's clock, and serving the log changes ctime.
     catalog.setAttribute(

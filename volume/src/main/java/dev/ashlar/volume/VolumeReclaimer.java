@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * them. The cluster runs one. For one thread.
  *
  * <p>It takes a lease only if there is work, and only for a slice of time. Every other writer
- * breaks that lease; one that cannot, because it or the cluster is too old, gets it between slices.
+ * breaks that lease.
  */
 public final class VolumeReclaimer {
   private static final Logger LOG = LoggerFactory.getLogger(VolumeReclaimer.class);

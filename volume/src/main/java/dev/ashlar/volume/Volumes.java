@@ -129,7 +129,7 @@ public final class Volumes {
   }
 
   /**
-   * The same for lost parts of chunks. For Ashlar's own use.
+   * The same for lost parts of chunks.
    *
    * @param pieces receives the lost bytes that the volume shows, with their offsets in it
    */

@@ -103,7 +103,7 @@ public final class DamagedLog implements LogSource {
     return newest;
   }
 
-  /** The base of the newest state that can be recovered. For Ashlar's own use. */
+  /** The base of the newest state that can be recovered. */
   public LogBase base() {
     return base;
   }

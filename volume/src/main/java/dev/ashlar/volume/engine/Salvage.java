@@ -72,7 +72,7 @@ public final class Salvage {
   }
 
   /**
-   * The same for a log with a base. For Ashlar's own use.
+   * The same for a log with a base.
    *
    * @param lostInBase the bytes of the volume that {@link DamagedLog#base} has lost
    */
@@ -99,7 +99,7 @@ public final class Salvage {
   }
 
   /**
-   * The same for a log with a base, whose lost blocks are trimmed. For Ashlar's own use.
+   * The same for a log with a base, whose lost blocks are trimmed.
    *
    * @param lostInBase the bytes of the volume that {@link DamagedLog#base} has lost
    */

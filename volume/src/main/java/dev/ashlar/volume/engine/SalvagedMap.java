@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The block map of a damaged log, with all readable writes, as {@code export --skip-errors} sees
- * it. For Ashlar's own use.
+ * it.
  */
 public final class SalvagedMap {
   private final DamagedLog log;

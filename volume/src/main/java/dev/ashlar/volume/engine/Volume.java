@@ -73,7 +73,7 @@ public final class Volume implements BlockDevice {
     return create(file, size, config, LogBase.NONE);
   }
 
-  /** Formats an empty file as a log over a base, which it does not open. For Ashlar's own use. */
+  /** Formats an empty file as a log over a base, which it does not open. */
   public static Volume create(LogFile file, long size, VolumeConfig config, LogBase base)
       throws AshlarException {
     checkSize(size);
@@ -119,7 +119,7 @@ public final class Volume implements BlockDevice {
     return state;
   }
 
-  /** The parts of this volume that concern its store. For Ashlar's own use. */
+  /** The parts of this volume that concern its store. */
   public Layering layering() {
     WritePath path = writePath;
     return path == null

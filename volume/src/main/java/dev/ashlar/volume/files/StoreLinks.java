@@ -103,7 +103,7 @@ public record StoreLinks(VolumeDirectory directory, String volume) {
    */
   public void unlinkAll(List<VolumeDirectory.Link> links) throws AshlarException {
     if (links.isEmpty()) {
-      return; // a replica can have stores at a lower level
+      return;
     }
     Set<StoreName> former =
         links.stream().map(VolumeDirectory.Link::name).collect(Collectors.toSet());

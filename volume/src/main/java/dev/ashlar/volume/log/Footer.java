@@ -132,7 +132,7 @@ public record Footer(
     return footer;
   }
 
-  /** Reads the base that the footer at a position names. For Ashlar's own use. */
+  /** Reads the base that the footer at a position names. */
   public static LogBase readBase(LogSource log, long position) throws AshlarException {
     ByteBuffer block = ByteBuffer.allocate(BLOCK_BYTES);
     log.read(position * BLOCK_BYTES, block);

@@ -38,12 +38,6 @@ public final class LogTail {
   private volatile long volumeBytes;
   private volatile LogBase base = LogBase.NONE;
 
-  /** Creates a tail that fills its segments completely. */
-  public LogTail(
-      SegmentTable segments, int batchBlocks, LongSupplier mappedBlocks, Runnable onBatchFull) {
-    this(segments, Integer.MAX_VALUE, batchBlocks, mappedBlocks, onBatchFull);
-  }
-
   /**
    * @param segmentFill a segment ends early once it holds about this many blocks
    */
@@ -79,12 +73,12 @@ public final class LogTail {
     volumeBytes = bytes;
   }
 
-  /** The content that the log changes. Needs no lock. For Ashlar's own use. */
+  /** The content that the log changes. Needs no lock. */
   public LogBase base() {
     return base;
   }
 
-  /** Sets the base of the following batches. For Ashlar's own use. */
+  /** Sets the base of the following batches. */
   public void setBase(LogBase next) {
     seal();
     base = next;

@@ -42,17 +42,7 @@ public final class SegmentTable {
    * @param reclaimable blocks of dead segments, which the next checkpoint punches out
    * @param victim the cheapest segment to clean, or -1
    */
-  public record Usage(long live, long garbage, long cleanable, long reclaimable, long victim) {
-    /** With all garbage cleanable. */
-    public Usage(long live, long garbage, long reclaimable, long victim) {
-      this(live, garbage, garbage, reclaimable, victim);
-    }
-  }
-
-  /** The usage if nearly empty shared segments may be cleaned. */
-  public Usage usage(long sharedEnd, Set<Long> excluded, long maxVictimLive) {
-    return usage(sharedEnd, true, excluded, maxVictimLive);
-  }
+  public record Usage(long live, long garbage, long cleanable, long reclaimable, long victim) {}
 
   public SegmentTable(int segmentBlocks) {
     this.segmentBlocks = segmentBlocks;
@@ -156,11 +146,6 @@ public final class SegmentTable {
     }
     rows.truncate(kept);
     return removed;
-  }
-
-  /** The usage if nearly empty shared segments may be cleaned either all or not at all. */
-  public Usage usage(long sharedEnd, boolean copyShared, Set<Long> excluded, long maxVictimLive) {
-    return usage(sharedEnd, copyShared ? 0 : sharedEnd, excluded, maxVictimLive);
   }
 
   /**

@@ -65,7 +65,6 @@ public record ImageImport(
 
   private static final int MAX_COMPRESSION_LAYERS = 3;
   private static final int TRAILER_BYTES = 512;
-  public static final String RAW_HINT = "To import its bytes as they are, add --format raw";
 
   /** Not /tmp, which is often held in memory and too small for large images. */
   private static final String DEFAULT_SCRATCH = "/var/tmp";
@@ -185,14 +184,14 @@ public record ImageImport(
                   + " holds a "
                   + format
                   + " archive; extract the disk image and import that. "
-                  + RAW_HINT);
+                  + Decompressor.RAW_HINT);
       case FOREIGN ->
           throw new FailedException(
               source
                   + " has the format "
                   + format
                   + ", which an import cannot convert; restore it with the program that has made it, and import the resulting disk. "
-                  + RAW_HINT);
+                  + Decompressor.RAW_HINT);
     };
   }
 
@@ -224,7 +223,7 @@ public record ImageImport(
               + ", but its content looks like "
               + format
               + (format == ImageFormat.RAW ? ". " : ". If the content is right, rename the file. ")
-              + RAW_HINT);
+              + Decompressor.RAW_HINT);
     }
   }
 
@@ -254,7 +253,9 @@ public record ImageImport(
     ImageBytes copied = ImageBytes.of(device, size);
     if (ImageFormat.detect(copied.bytes(size - TRAILER_BYTES, TRAILER_BYTES)) == ImageFormat.DMG) {
       throw new FailedException(
-          source + " ends like a dmg image; convert it with qemu-img first. " + RAW_HINT);
+          source
+              + " ends like a dmg image; convert it with qemu-img first. "
+              + Decompressor.RAW_HINT);
     }
     boolean isVhd = ContainerEnd.isFixedVhd(copied);
     ImageFormat format = isVhd ? ImageFormat.VPC : ImageFormat.RAW;
@@ -276,7 +277,7 @@ public record ImageImport(
               + " is compressed more than "
               + layers.size()
               + " times; decompress it first. "
-              + RAW_HINT);
+              + Decompressor.RAW_HINT);
     }
     requireProgram(
         format.toString(), format, format + " -dc < IMAGE | ashlar volume import - NAME");
@@ -316,7 +317,7 @@ public record ImageImport(
                 + " image, so it may be a raw disk that begins with one. To convert that image and drop the rest, add --format "
                 + format
                 + ". "
-                + RAW_HINT);
+                + Decompressor.RAW_HINT);
       }
     }
     return new QemuImg(format, image, source).convert(device, progress);
@@ -392,7 +393,7 @@ public record ImageImport(
               + " is not installed. Install it, or run '"
               + command
               + "' on a machine that has it. "
-              + RAW_HINT);
+              + Decompressor.RAW_HINT);
     }
   }
 

@@ -4,6 +4,7 @@ import dev.ashlar.block.nbd.CacheMode;
 import dev.ashlar.block.nbd.Exports;
 import dev.ashlar.block.nbd.NbdServer;
 import dev.ashlar.block.nbd.VolumeExports;
+import dev.ashlar.block.previous.PreviousRelease;
 import dev.ashlar.cli.ClusterOptions;
 import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.DescribedCommand;
@@ -23,7 +24,6 @@ import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.cli.remote.KnownMasters;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.rpc.PayloadPool;
 import dev.ashlar.protocol.security.Credentials;
@@ -153,7 +153,7 @@ public final class NbdCommand extends DescribedCommand {
   private static boolean wouldOpenCluster(AshlarFileSystem fs, SocketAddress address)
       throws IOException {
     return Exposure.isBeyondLoopback(address)
-        && fs.featureLevel() >= FeatureLevel.GATEWAY_CONSENT
+        && !PreviousRelease.mayHaveOpenGateways(fs)
         && fs.admin().status().masters().stream()
             .allMatch(master -> Exposure.isLoopback(master.clientAddress()));
   }

@@ -1,6 +1,5 @@
 package dev.ashlar.block.image;
 
-import dev.ashlar.block.command.ImageImport;
 import dev.ashlar.cli.FailedException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -8,6 +7,8 @@ import java.util.List;
 
 /** Decompresses an image with the usual program, and refuses bytes after the compressed stream. */
 public final class Decompressor implements AutoCloseable {
+  public static final String RAW_HINT = "To import its bytes as they are, add --format raw";
+
   private final ImageFormat format;
   private final TrailingZeros input;
   private final ExternalProgram program;
@@ -38,7 +39,7 @@ public final class Decompressor implements AutoCloseable {
           ". The image is damaged, or goes on after the end of its "
               + format
               + " stream. "
-              + ImageImport.RAW_HINT);
+              + RAW_HINT);
     }
     if (warned || input.zeros > maxTrailingZeros()) {
       throw new FailedException(
@@ -46,7 +47,7 @@ public final class Decompressor implements AutoCloseable {
               + " goes on after the end of its "
               + format
               + " stream, so it may be a raw disk that begins with one. "
-              + ImageImport.RAW_HINT);
+              + RAW_HINT);
     }
   }
 

@@ -15,7 +15,6 @@ import dev.ashlar.linux.Libc;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.block.NbdDriver;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.text.ShellWords;
@@ -78,7 +77,7 @@ public final class MapAction {
   private final VolumeCall call;
   private final Invocation in;
   private final VolumeName name;
-  private final MappingProcesses.Settings settings;
+  private final MappingSettings settings;
   private final boolean readOnly;
 
   private final String driver;
@@ -89,7 +88,7 @@ public final class MapAction {
     this.call = call;
     in = call.invocation();
     name = call.name(0);
-    settings = MappingProcesses.Settings.of(in);
+    settings = MappingSettings.of(in);
     Credentials credentials = CredentialsOption.loadForServing(in);
     readOnly =
         in.has("read-only")
@@ -181,7 +180,7 @@ public final class MapAction {
         && earlier.continues(call.fs())) {
       long claim = in.has("movable") ? Math.max(1, earlier.access().claim()) : 0;
       if (admitsOthers() && !readOnly && !earlier.access().equals(access(claim))) {
-        throw inUse(
+        throw Mapping.inUse(
             name
                 + " is mapped as "
                 + device.path()
@@ -200,7 +199,7 @@ public final class MapAction {
         earlier.remove(true);
         return false;
       }
-      throw inUse(
+      throw Mapping.inUse(
           device.path()
               + " shows an earlier state of "
               + name
@@ -211,7 +210,7 @@ public final class MapAction {
     Optional<String> usage = device == null ? Optional.empty() : device.usage();
     if (device != null && usage.isPresent()) {
       earlier.detach(device); // ends the I/O that an NBD device holds back
-      throw inUse(
+      throw Mapping.inUse(
           "The earlier mapping of "
               + name
               + " has failed, and "
@@ -234,15 +233,11 @@ public final class MapAction {
         || (movable.access().attachment() == 0 && !movable.claim(call.fs()).isLast());
   }
 
-  static AshlarException inUse(String message) {
-    return new AshlarException(ErrorCode.LEASE_LOST, message);
-  }
-
   private Mapping create(Path directory, String recordedCluster)
       throws UsageException, IOException, InterruptedException {
     LocalDevice.Driver chosen = chooseDriver();
     MappingSet set =
-        in.has("foreground") ? new MappingSet(directory) : MappingSet.withRoom(root(), setKey());
+        in.has("foreground") ? new MappingSet(directory) : Mapping.setWithRoom(root(), setKey());
     requireMappable(set);
     long claim = 0;
     if (!readOnly
@@ -321,7 +316,7 @@ public final class MapAction {
       MappingProcesses.saveSettings(mapping, in);
       MappingProcesses.requireSupervisor(set, in.terminal());
     }
-    set.send(MappingSet.Request.SERVE, mapping);
+    set.send(MappingSet.Request.SERVE, mapping.label(), mapping.volume());
   }
 
   private LocalDevice.Driver chooseDriver() throws FailedException {
@@ -360,7 +355,7 @@ public final class MapAction {
         return;
       }
       if (!deadline.pause()) {
-        throw inUse(
+        throw Mapping.inUse(
             "Volume "
                 + name
                 + " is attached by "

@@ -205,7 +205,7 @@ public final class MappedDevices {
   }
 
   private static AshlarException inUse(LocalDevice device) throws IOException {
-    return MapAction.inUse(
+    return Mapping.inUse(
         device.path()
             + " is in use: it is "
             + device.usage().orElse("open")

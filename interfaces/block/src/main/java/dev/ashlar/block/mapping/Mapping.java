@@ -27,6 +27,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
@@ -41,7 +42,6 @@ import org.slf4j.LoggerFactory;
 /**
  * The record of a mapped volume: a directory that outlives the mapping's processes.
  *
- * @param clusterId empty if a release before 0.6.0 has made the mapping
  * @param identity of the volume when it was mapped; see {@link VolumeIdentity}
  * @param label of the block device. It is unique, because the device of an earlier mapping may
  *     still be held open
@@ -64,6 +64,9 @@ record Mapping(
   private static final String REQUESTS_FILE = "requests";
   private static final String RECALLABLE_FILE = "recallable";
   private static final Duration DETACH_TIMEOUT = Duration.ofSeconds(5);
+
+  /** Below the limit of a gateway, because concurrent commands may choose the same mapping set. */
+  private static final int FULL_MAPPINGS = 64;
 
   /**
    * See {@link VolumeHost#connectMapping}.
@@ -114,6 +117,29 @@ record Mapping(
     return all;
   }
 
+  /** The first mapping set for a key that is not full. It may not exist yet. */
+  static MappingSet setWithRoom(Path root, List<String> key) throws IOException {
+    List<MappingSet> used = all(root).stream().map(Mapping::set).toList();
+    for (int i = 0; ; i++) {
+      MappingSet set =
+          new MappingSet(directory(root, List.of(String.join("\n", key), String.valueOf(i))));
+      if (Collections.frequency(used, set) < FULL_MAPPINGS) {
+        return set;
+      }
+    }
+  }
+
+  static List<Mapping> allOf(MappingSet set) throws IOException {
+    return all(set.directory().resolveSibling("")).stream()
+        .filter(mapping -> mapping.set.equals(set))
+        .toList();
+  }
+
+  /** The mapping of a set that has a label, unless it has been removed. */
+  static Optional<Mapping> find(MappingSet set, String label) throws IOException {
+    return allOf(set).stream().filter(mapping -> mapping.label.equals(label)).findAny();
+  }
+
   static Optional<Mapping> load(Path directory) throws IOException {
     Properties saved = new Properties();
     try (Reader reader = Files.newBufferedReader(directory.resolve(FILE))) {
@@ -135,7 +161,6 @@ record Mapping(
                 Long.parseLong(saved.getProperty("claim", "0"))),
             saved.getProperty("identity", ""),
             saved.getProperty("label", name),
-            // Of a record without a driver, only an NBD device can be resumed.
             LocalDevice.Driver.valueOf(saved.getProperty("driver", "NBD")),
             new MappingSet(directory.resolveSibling(saved.getProperty("group", name)))));
   }
@@ -255,7 +280,6 @@ record Mapping(
     device.detach();
   }
 
-  /** Mappings of releases before 0.7.0 are never recallable, because they may be Kubernetes'. */
   void setRecallable(boolean recallable) throws IOException {
     if (recallable) {
       Files.write(directory.resolve(RECALLABLE_FILE), new byte[0]);
@@ -294,10 +318,7 @@ record Mapping(
     return directory.resolve("private", "fuse");
   }
 
-  /**
-   * Names the mapping set's supervisor while that serves this mapping. Release 0.4.0 must not kill
-   * a shared one.
-   */
+  /** Names the mapping set's supervisor while that serves this mapping. */
   PidFile supervisor() {
     return hasOwnProcesses() ? set.supervisor() : new PidFile(directory.resolve("served.pid"));
   }
@@ -314,7 +335,7 @@ record Mapping(
     if (device.isPresent()) {
       detach(device.get());
       if (!Deadline.await(DETACH_TIMEOUT, () -> device().isEmpty()) && !force) {
-        throw MapAction.inUse(
+        throw inUse(
             device.get().path()
                 + " is still open, perhaps in a container; it will be released when it is closed");
       }
@@ -330,7 +351,7 @@ record Mapping(
       return;
     }
     try (MappingLock _ = MappingLock.of(set.directory())) {
-      if (set.mappings().stream().allMatch(this::equals)) {
+      if (allOf(set).stream().allMatch(this::equals)) {
         set.stop();
         LocalFiles.delete(set.directory());
       }
@@ -343,12 +364,16 @@ record Mapping(
       MappingSet.stop(supervisor(), Duration.ZERO);
     } else if (supervisor().process().isPresent()) {
       try {
-        set.send(MappingSet.Request.STOP, this);
+        set.send(MappingSet.Request.STOP, label, volume);
       } catch (IOException e) {
         if (!Deadline.await(DETACH_TIMEOUT, () -> supervisor().process().isEmpty())) {
           throw e;
         }
       }
     }
+  }
+
+  static AshlarException inUse(String message) {
+    return new AshlarException(ErrorCode.LEASE_LOST, message);
   }
 }

@@ -83,7 +83,7 @@ final class MappingExports implements Exports {
   @Override
   public Use open(String name, boolean readOnly, String client) throws AshlarException {
     try {
-      Optional<Mapping> mapping = set.find(name.substring(name.indexOf('/') + 1));
+      Optional<Mapping> mapping = Mapping.find(set, name.substring(name.indexOf('/') + 1));
       Use use = mapping.isPresent() ? open(mapping.get(), client) : null;
       if (use != null) {
         return use;

@@ -25,11 +25,11 @@ final class MappingGateway {
   private static final Duration GREETING_TIMEOUT = Duration.ofMinutes(1);
 
   private final MappingSet set;
-  private final MappingProcesses.Settings settings;
+  private final MappingSettings settings;
   private boolean started;
   private volatile String lastLine = "";
 
-  MappingGateway(MappingSet set, MappingProcesses.Settings settings) {
+  MappingGateway(MappingSet set, MappingSettings settings) {
     this.set = set;
     this.settings = settings;
   }
@@ -56,7 +56,7 @@ final class MappingGateway {
     MappingSet.stop(set.gateway(), Duration.ZERO);
     Files.deleteIfExists(set.gatewaySocket().getPath());
     Process process =
-        new ProcessBuilder(MappingProcesses.gatewayCommand(set, settings))
+        new ProcessBuilder(ProcessCommands.gateway(set, settings))
             .redirectErrorStream(true)
             .start();
     try {

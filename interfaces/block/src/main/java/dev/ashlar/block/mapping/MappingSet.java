@@ -18,16 +18,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
-import java.util.Collections;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeoutException;
 
 /**
  * The directory of a supervisor process and its gateway process, which serve a set of mappings. A
- * mapping that runs in the foreground, or that release 0.4.0 made, is a mapping set by itself and
- * has one directory for both.
+ * mapping that runs in the foreground is a mapping set by itself and has one directory for both.
  */
 record MappingSet(Path directory) {
   /** The requests to a supervisor. It answers with an empty line, or with an error. */
@@ -40,22 +37,6 @@ record MappingSet(Path directory) {
   private static final Duration SERVE_TIMEOUT = Duration.ofMinutes(6);
   private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(3);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
-
-  /** Below the limit of a gateway, because concurrent commands may choose the same mapping set. */
-  private static final int FULL_MAPPINGS = 64;
-
-  /** The first mapping set for a key that is not full. It may not exist yet. */
-  static MappingSet withRoom(Path root, List<String> key) throws IOException {
-    List<MappingSet> used = Mapping.all(root).stream().map(Mapping::set).toList();
-    for (int i = 0; ; i++) {
-      MappingSet set =
-          new MappingSet(
-              Mapping.directory(root, List.of(String.join("\n", key), String.valueOf(i))));
-      if (Collections.frequency(used, set) < FULL_MAPPINGS) {
-        return set;
-      }
-    }
-  }
 
   String name() {
     return directory.getFileName().toString();
@@ -90,20 +71,9 @@ record MappingSet(Path directory) {
     return new PidFile(directory.resolve("gateway.pid"));
   }
 
-  List<Mapping> mappings() throws IOException {
-    return Mapping.all(directory.resolveSibling("")).stream()
-        .filter(mapping -> mapping.set().equals(this))
-        .toList();
-  }
-
-  /** The mapping of this set that has a label, unless it has been removed. */
-  Optional<Mapping> find(String label) throws IOException {
-    return mappings().stream().filter(mapping -> mapping.label().equals(label)).findAny();
-  }
-
-  void send(Request request, Mapping mapping) throws IOException, InterruptedException {
+  void send(Request request, String label, String volume) throws IOException, InterruptedException {
     try (SocketChannel socket = SocketChannel.open(supervisorSocket())) {
-      socket.write(UTF_8.encode(request + " " + mapping.label() + "\n"));
+      socket.write(UTF_8.encode(request + " " + label + "\n"));
       String error = readLine(socket, request == Request.SERVE ? SERVE_TIMEOUT : STOP_TIMEOUT);
       if (!error.isEmpty()) {
         throw new FailedException(error);
@@ -111,7 +81,7 @@ record MappingSet(Path directory) {
     } catch (TimeoutException e) {
       throw new FailedException(
           "The supervisor of "
-              + mapping.volume()
+              + volume
               + " does not answer; see 'ashlar volume mapped' and its log",
           e);
     }

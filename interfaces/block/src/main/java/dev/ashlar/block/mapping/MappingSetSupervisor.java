@@ -47,7 +47,7 @@ final class MappingSetSupervisor {
   private final Semaphore requests = new Semaphore(MAX_REQUESTS);
   private final CountDownLatch ended = new CountDownLatch(1);
 
-  MappingSetSupervisor(MappingSet set, MappingProcesses.Settings settings) throws IOException {
+  MappingSetSupervisor(MappingSet set, MappingSettings settings) throws IOException {
     this.set = set;
     ioTimeout = settings.ioTimeout();
     gateway = new MappingGateway(set, settings);
@@ -62,7 +62,7 @@ final class MappingSetSupervisor {
     Files.deleteIfExists(set.supervisorSocket().getPath());
     ServerSocketChannel listener =
         ServerSocketChannel.open(StandardProtocolFamily.UNIX).bind(set.supervisorSocket());
-    for (Mapping mapping : set.mappings()) {
+    for (Mapping mapping : Mapping.allOf(set)) {
       if (mapping.hasNbdDevice() && !byLabel.containsKey(mapping.label())) {
 
         serve(mapping);
@@ -105,7 +105,9 @@ final class MappingSetSupervisor {
       throws IOException, InterruptedException {
     MappingSupervisor running = byLabel.get(label);
     if (request == MappingSet.Request.SERVE && running == null) {
-      serve(set.find(label).orElseThrow(() -> new FailedException("The mapping has been removed")));
+      serve(
+          Mapping.find(set, label)
+              .orElseThrow(() -> new FailedException("The mapping has been removed")));
     } else if (request == MappingSet.Request.STOP && running != null) {
       running.disconnect();
     }

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.block.mapping.MappingProcesses.Settings;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.volume.engine.VolumeConfig;
 import java.nio.file.Path;
@@ -17,16 +16,17 @@ import org.junit.jupiter.api.Test;
 class MappingMemoryTest {
   @Test
   void settingsOfEarlierReleasesGetTheDefault() {
-    Settings settings = Settings.parse(List.of("host:1", "", "PT10M", "/var/log/mappings.log"));
+    MappingSettings settings =
+        MappingSettings.parse(List.of("host:1", "", "PT10M", "/var/log/mappings.log"));
     assertEquals(VolumeConfig.DEFAULT_MEMORY_BYTES, settings.memoryBytes());
     assertEquals(List.of("host:1", "", "PT10M"), settings.arguments());
   }
 
   @Test
   void chosenMemoryReachesTheGatewayWithALargerHeap() throws UsageException {
-    Settings settings =
-        new Settings("host:1", "", Duration.ofMinutes(1), Settings.parseMemory("1g"));
-    assertEquals(settings, Settings.parse(settings.arguments()));
+    MappingSettings settings =
+        new MappingSettings("host:1", "", Duration.ofMinutes(1), MappingSettings.parseMemory("1g"));
+    assertEquals(settings, MappingSettings.parse(settings.arguments()));
     List<String> command =
         MappingProcesses.gatewayCommand(new MappingSet(Path.of("/set")), settings);
     assertEquals(Long.toString(1 << 30), command.getLast());
@@ -37,7 +37,7 @@ class MappingMemoryTest {
   void badMemoryIsRefusedByName() {
     for (String text : List.of("1m", "1t", "much", "-1")) {
       String message =
-          assertThrows(UsageException.class, () -> Settings.parseMemory(text)).getMessage();
+          assertThrows(UsageException.class, () -> MappingSettings.parseMemory(text)).getMessage();
       assertTrue(String.valueOf(message).startsWith("ASHLAR_MAP_MEMORY"), message);
     }
   }

@@ -19,7 +19,7 @@ class MappingSetTest {
   void fullSetIsFollowedByAnother(@TempDir Path root) throws IOException {
     Map<MappingSet, Integer> sizes = new LinkedHashMap<>();
     for (int i = 0; i < 100; i++) {
-      MappingSet set = MappingSet.withRoom(root, List.of("key"));
+      MappingSet set = Mapping.setWithRoom(root, List.of("key"));
       String name = "v" + i;
       new Mapping(
               root.resolve(name),
