@@ -2,7 +2,7 @@ package dev.ashlar.bench;
 
 import dev.ashlar.cli.process.NettyDefaults;
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.volume.AttachedVolume;
+import dev.ashlar.volume.attachment.AttachedVolume;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

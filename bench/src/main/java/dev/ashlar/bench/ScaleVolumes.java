@@ -10,8 +10,8 @@ import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.ScheduledNames;
 import dev.ashlar.protocol.internal.names.VolumeFiles;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -39,13 +39,13 @@ final class ScaleVolumes {
   private static final Duration SCHEDULE_INTERVAL = Duration.ofDays(365);
 
   private final AshlarFileSystem fs;
-  private final Volumes volumes;
+  private final VolumeService volumes;
   private final List<Integer> chunks;
   private final Map<Integer, NbdClient> clients = new ConcurrentHashMap<>();
 
   ScaleVolumes(AshlarFileSystem fs, ReferenceSize size) {
     this.fs = fs;
-    volumes = new Volumes(fs, RealWorld.INSTANCE, "ashlar bench", IO_TIMEOUT);
+    volumes = new VolumeService(fs, RealWorld.INSTANCE, "ashlar bench", IO_TIMEOUT);
     chunks = size.volumeChunks();
   }
 
@@ -139,12 +139,12 @@ final class ScaleVolumes {
     return chunks.get(volume) * POLICY.chunkBytes();
   }
 
-  private static VolumeName name(int volume) {
-    return new VolumeName("volume-" + volume, "");
+  private static VolumeRef name(int volume) {
+    return new VolumeRef("volume-" + volume, "");
   }
 
-  private static VolumeName snapshot(int volume, int hour) {
-    return new VolumeName(
+  private static VolumeRef snapshot(int volume, int hour) {
+    return new VolumeRef(
         name(volume).volume(),
         SnapshotNames.timed(ScheduledNames.PREFIX, Duration.ofHours(hour).toMillis()));
   }

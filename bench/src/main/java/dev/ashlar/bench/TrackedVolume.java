@@ -1,9 +1,9 @@
 package dev.ashlar.bench;
 
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -28,13 +28,13 @@ final class TrackedVolume implements AutoCloseable {
   /**
    * @param tags the number of the write that each block has; this object updates them
    */
-  TrackedVolume(Volumes volumes, VolumeName name, int[] tags) throws IOException {
+  TrackedVolume(VolumeService volumes, VolumeRef name, int[] tags) throws IOException {
     volume = volumes.attach(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES);
     this.tags = tags;
   }
 
   /** Creates a volume, writes all of it in order, and attaches it. */
-  static TrackedVolume filled(Volumes volumes, VolumeName name, int blocks, String policy)
+  static TrackedVolume filled(VolumeService volumes, VolumeRef name, int blocks, String policy)
       throws IOException {
     volumes.create(name, (long) blocks * BLOCK_BYTES, policy);
     TrackedVolume filled = new TrackedVolume(volumes, name, new int[blocks]);
@@ -70,7 +70,7 @@ final class TrackedVolume implements AutoCloseable {
   }
 
   /** Reads a volume or snapshot in order, and fails unless it has these numbers. */
-  static void scan(Volumes volumes, VolumeName name, int[] tags) throws IOException {
+  static void scan(VolumeService volumes, VolumeRef name, int[] tags) throws IOException {
     try (AttachedVolume volume =
         volumes.attachReadOnly(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       for (int first = 0; first < tags.length; first += REQUEST_BLOCKS) {

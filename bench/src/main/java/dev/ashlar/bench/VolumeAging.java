@@ -2,8 +2,8 @@ package dev.ashlar.bench;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -18,10 +18,10 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 final class VolumeAging {
-  static final VolumeName VOLUME = new VolumeName("aged", "");
+  static final VolumeRef VOLUME = new VolumeRef("aged", "");
 
-  private static final VolumeName CLONE = new VolumeName("aged-clone", "");
-  private static final VolumeName PLAIN = new VolumeName("plain", "");
+  private static final VolumeRef CLONE = new VolumeRef("aged-clone", "");
+  private static final VolumeRef PLAIN = new VolumeRef("plain", "");
   private static final int ROUNDS = 10;
   private static final int KEPT_SNAPSHOTS = 3;
   private static final int CLONED_ROUND = 2;
@@ -36,14 +36,14 @@ final class VolumeAging {
   private static final double MIB = 1 << 20;
 
   private final AshlarFileSystem fs;
-  private final Volumes volumes;
+  private final VolumeService volumes;
   private final VolumeCosts costs;
   private final int blocks;
-  private final Map<VolumeName, int[]> states = new HashMap<>();
+  private final Map<VolumeRef, int[]> states = new HashMap<>();
   private double peakMib;
   private double maxDistinctMib;
 
-  VolumeAging(AshlarFileSystem fs, Volumes volumes, int blocks) {
+  VolumeAging(AshlarFileSystem fs, VolumeService volumes, int blocks) {
     this.fs = fs;
     this.volumes = volumes;
     this.blocks = blocks;
@@ -65,8 +65,8 @@ final class VolumeAging {
     out.accept(space("space-peak", maxDistinctMib, peakMib));
     out.accept(space("space-at-rest", distinctMib(), restedMib).with("after-s", restSeconds));
 
-    Map<VolumeName, Long> reads = new HashMap<>();
-    for (Map.Entry<VolumeName, int[]> state : states.entrySet()) {
+    Map<VolumeRef, Long> reads = new HashMap<>();
+    for (Map.Entry<VolumeRef, int[]> state : states.entrySet()) {
       reads.put(state.getKey(), reads(state.getKey(), state.getValue()));
     }
     out.accept(
@@ -116,8 +116,8 @@ final class VolumeAging {
     }
   }
 
-  private static VolumeName snapshot(int round) {
-    return new VolumeName(VOLUME.volume(), "round-" + round);
+  private static VolumeRef snapshot(int round) {
+    return new VolumeRef(VOLUME.volume(), "round-" + round);
   }
 
   private double distinctMib() {
@@ -135,7 +135,7 @@ final class VolumeAging {
   }
 
   /** The requests to the chunk servers for a sequential read, which also checks the content. */
-  private long reads(VolumeName name, int[] tags) throws IOException {
+  private long reads(VolumeRef name, int[] tags) throws IOException {
     long before = fs.stats().blockReads();
     TrackedVolume.scan(volumes, name, tags);
     return fs.stats().blockReads() - before;

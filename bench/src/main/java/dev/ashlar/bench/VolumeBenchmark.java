@@ -1,10 +1,10 @@
 package dev.ashlar.bench;
 
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -51,9 +51,10 @@ public class VolumeBenchmark {
 
   @Setup(Level.Trial)
   public void setUp(ClusterState cluster) throws IOException {
-    Volumes volumes =
-        new Volumes(cluster.files(), RealWorld.INSTANCE, "ashlar bench", Duration.ofMinutes(1));
-    VolumeName name = VolumeName.parse(UUID.randomUUID().toString());
+    VolumeService volumes =
+        new VolumeService(
+            cluster.files(), RealWorld.INSTANCE, "ashlar bench", Duration.ofMinutes(1));
+    VolumeRef name = VolumeRef.parse(UUID.randomUUID().toString());
     volumes.create(name, (long) volumeMib * MIB, cluster.policy);
     try (AttachedVolume filling = volumes.attach(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       ByteBuffer content = ClusterState.randomBytes(MIB);

@@ -3,8 +3,8 @@ package dev.ashlar.bench;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -26,7 +26,7 @@ final class VolumeSnapshotCase {
   static final int MIN_MIB = 10;
   static final List<String> OPERATIONS = List.of("snapshot", "clone", "rollback", "removal");
 
-  private static final VolumeName MAPPED = new VolumeName("many-chunks", "");
+  private static final VolumeRef MAPPED = new VolumeRef("many-chunks", "");
 
   /** A volume with this policy has a thousand times the usual number of chunks. */
   private static final String SMALL_CHUNKS = "-16k-16k";
@@ -44,7 +44,7 @@ final class VolumeSnapshotCase {
   private static final Duration RECLAIMED = Duration.ofSeconds(25);
 
   private final AshlarFileSystem fs;
-  private final Volumes volumes;
+  private final VolumeService volumes;
   private final VolumeCosts costs;
   private final int blocks;
   private final Consumer<Result> out;
@@ -55,7 +55,7 @@ final class VolumeSnapshotCase {
   private VolumeSnapshotCase(AshlarFileSystem fs, long mib, Consumer<Result> printer) {
     this.fs = fs;
     blocks = Math.toIntExact((mib << 20) / TrackedVolume.BLOCK_BYTES);
-    volumes = new Volumes(fs, RealWorld.INSTANCE, "ashlar bench", IO_TIMEOUT);
+    volumes = new VolumeService(fs, RealWorld.INSTANCE, "ashlar bench", IO_TIMEOUT);
     costs = new VolumeCosts(fs);
     out =
         result -> {
@@ -112,8 +112,8 @@ final class VolumeSnapshotCase {
             .with("entries/s", (costs.raftEntries() - entries) * 1e3 / QUIET.toMillis()));
   }
 
-  private static VolumeName snapshot(String prefix, int number) {
-    return new VolumeName(MAPPED.volume(), prefix + "-" + number);
+  private static VolumeRef snapshot(String prefix, int number) {
+    return new VolumeRef(MAPPED.volume(), prefix + "-" + number);
   }
 
   /** The masters' store for a volume of many chunks, and for snapshots that differ in one block. */
@@ -144,7 +144,7 @@ final class VolumeSnapshotCase {
 
   /** The time of the library's call, and of the command with the start of its JVM. */
   private void info(BenchCluster cluster) throws IOException {
-    for (VolumeName name : List.of(VolumeAging.VOLUME, MAPPED)) {
+    for (VolumeRef name : List.of(VolumeAging.VOLUME, MAPPED)) {
       out.accept(
           Result.of("info " + name)
               .with(
@@ -157,7 +157,7 @@ final class VolumeSnapshotCase {
     count("snapshot", run -> volumes.snapshot(snapshot("counted", run)));
     count(
         "clone",
-        run -> volumes.cloneSnapshot(snapshot("kept", run), new VolumeName("clone-" + run, "")));
+        run -> volumes.cloneSnapshot(snapshot("kept", run), new VolumeRef("clone-" + run, "")));
     count("rollback", run -> volumes.rollback(snapshot("kept", run)));
     count("removal", run -> volumes.remove(snapshot("kept", RUNS + run)));
   }
@@ -187,7 +187,7 @@ final class VolumeSnapshotCase {
           flushDuring(
               guest,
               PAUSE_SNAPSHOTS,
-              run -> volumes.snapshot(new VolumeName(VolumeAging.VOLUME.volume(), "busy-" + run)));
+              run -> volumes.snapshot(new VolumeRef(VolumeAging.VOLUME.volume(), "busy-" + run)));
       out.accept(latency("flush alone", alone));
       out.accept(latency("flush with snapshots", disturbed));
     }

@@ -8,10 +8,10 @@ import dev.ashlar.block.nbd.VolumeExports;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -34,8 +34,9 @@ final class TrainingGateway {
 
   static void run(String cluster) throws IOException {
     try (AshlarFileSystem files = AshlarFileSystem.connect(ClientConfig.of(cluster))) {
-      Volumes volumes = new Volumes(files, RealWorld.INSTANCE, AotTraining.COMMAND, TIMEOUT);
-      VolumeName name = VolumeName.parse(VOLUME);
+      VolumeService volumes =
+          new VolumeService(files, RealWorld.INSTANCE, AotTraining.COMMAND, TIMEOUT);
+      VolumeRef name = VolumeRef.parse(VOLUME);
       volumes.create(name, SIZE, "");
       try (AttachedVolume volume = volumes.attach(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
         volume.write(0, ByteBuffer.allocate(SIZE));

@@ -26,7 +26,7 @@ import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.testing.Ports;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -307,7 +307,7 @@ final class SecureClusterTest {
             NbdServer.start(
                 address,
                 new VolumeExports(
-                    new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1)),
+                    new VolumeService(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1)),
                     false,
                     32 << 20),
                 NbdServer.STALL_TIMEOUT,

@@ -10,7 +10,7 @@ import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.MonitorRequest.VolumeBacklog;
-import dev.ashlar.volume.VolumeReclaimer;
+import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

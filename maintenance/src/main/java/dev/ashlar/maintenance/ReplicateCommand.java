@@ -40,9 +40,9 @@ import dev.ashlar.replication.internal.JobEnd;
 import dev.ashlar.replication.internal.JobSettings;
 import dev.ashlar.replication.internal.Promotion;
 import dev.ashlar.replication.internal.ReplicationJob;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.VolumeReplica;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.replica.VolumeReplica;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -317,12 +317,12 @@ public final class ReplicateCommand extends DescribedCommand {
     Replica replica =
         in.has("volume")
             ? new VolumeReplica(
-                new Volumes(
+                new VolumeService(
                     fs,
                     RealWorld.INSTANCE,
                     "ashlar replicate (pid " + ProcessHandle.current().pid() + ")",
                     IO_TIMEOUT),
-                new VolumeName(name, ""),
+                new VolumeRef(name, ""),
                 notices)
             : new DirectoryReplica(fs, RealWorld.INSTANCE, name, notices);
     ClusterStatus status = fs.admin().status();
@@ -346,7 +346,7 @@ public final class ReplicateCommand extends DescribedCommand {
   private static String checked(Invocation in, String name) throws UsageException {
     try {
       if (in.has("volume")) {
-        VolumeName.parse(name).requireVolume();
+        VolumeRef.parse(name).requireVolume();
         return name;
       }
     } catch (AshlarException e) {

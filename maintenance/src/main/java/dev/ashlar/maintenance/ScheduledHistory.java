@@ -13,9 +13,9 @@ import dev.ashlar.protocol.message.TreeCommand.CreateSnapshot;
 import dev.ashlar.protocol.message.TreeReply.Protection;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
 import dev.ashlar.replication.internal.DirectoryRecall;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.attachment.Recall;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lease.Recall;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -121,7 +121,7 @@ interface ScheduledHistory {
   }
 
   record OfVolume(
-      AshlarFileSystem files, World world, Volumes volumes, long directory, String volume)
+      AshlarFileSystem files, World world, VolumeService volumes, long directory, String volume)
       implements ScheduledHistory {
     /** Reads a bounded number of names, because a volume's owner can create any number. */
     @Override
@@ -147,13 +147,13 @@ interface ScheduledHistory {
 
     @Override
     public Map<String, Protection> protections() throws AshlarException {
-      return volumes.protections(new VolumeName(volume, ""));
+      return volumes.protections(new VolumeRef(volume, ""));
     }
 
     @Override
     public void create(String name, Duration lock, @Nullable String replaced)
         throws AshlarException {
-      volumes.snapshot(new VolumeName(volume, name), lock);
+      volumes.snapshot(new VolumeRef(volume, name), lock);
       if (replaced != null) {
         remove(replaced);
       }
@@ -161,12 +161,12 @@ interface ScheduledHistory {
 
     @Override
     public void lock(String name, Duration term) throws AshlarException {
-      volumes.lock(new VolumeName(volume, name), term);
+      volumes.lock(new VolumeRef(volume, name), term);
     }
 
     @Override
     public void remove(String name) throws AshlarException {
-      volumes.remove(new VolumeName(volume, name));
+      volumes.remove(new VolumeRef(volume, name));
     }
 
     @Override

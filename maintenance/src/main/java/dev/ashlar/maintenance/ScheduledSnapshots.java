@@ -18,8 +18,8 @@ import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.ScheduleDetails;
 import dev.ashlar.replication.internal.DirectoryRecall;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -55,7 +55,7 @@ public final class ScheduledSnapshots implements Job {
   private final BooleanSupplier anyScheduled;
   private final AshlarFileSystem files;
   private final World world;
-  private final Volumes volumes;
+  private final VolumeService volumes;
   private final AtomicLong snapshotsDone = new AtomicLong();
   private final FairShares<ScheduleDetails> turns = new FairShares<>(ScheduledSnapshots::place);
   private final Map<ScheduleDetails, Long> dueMs = new HashMap<>();
@@ -74,7 +74,7 @@ public final class ScheduledSnapshots implements Job {
     this.anyScheduled = anyScheduled;
     this.files = files;
     this.world = world;
-    volumes = new Volumes(files, world, "the snapshot schedule", Duration.ofSeconds(30));
+    volumes = new VolumeService(files, world, "the snapshot schedule", Duration.ofSeconds(30));
   }
 
   @Override
@@ -206,7 +206,7 @@ public final class ScheduledSnapshots implements Job {
     if (peers.size() < 2 || Objects.equals(groupedSlots.get(schedule.volume()), slotMs)) {
       return Optional.empty();
     }
-    List<VolumeName> snapshots = new ArrayList<>();
+    List<VolumeRef> snapshots = new ArrayList<>();
     for (String volume :
         VolumeGroups.groupOf(schedule.volume(), peers, ExtentCommand.Freeze.MAX_FILES)) {
       groupedSlots.put(volume, slotMs);
@@ -217,13 +217,13 @@ public final class ScheduledSnapshots implements Job {
           Calls.orNull(() -> files.lookup(schedule.directory(), volume), ErrorCode.NOT_FOUND);
       if (file != null && NodeType.of(file) == NodeType.FILE && !isTaken(names, slotMs, nowMs)) {
         snapshots.add(
-            new VolumeName(volume, SnapshotNames.unused(ScheduledNames.PREFIX, slotMs, names)));
+            new VolumeRef(volume, SnapshotNames.unused(ScheduledNames.PREFIX, slotMs, names)));
       }
     }
     try {
       if (snapshots.size() > 1) {
         Guard guard = files.guard();
-        for (VolumeName snapshot : snapshots) {
+        for (VolumeRef snapshot : snapshots) {
           guard = sameVolume(guard, Objects.requireNonNull(byVolume.get(snapshot.volume())));
         }
         guard.run(() -> volumes.snapshot(snapshots, Duration.ZERO));

@@ -1,11 +1,7 @@
 package dev.ashlar.volume;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.SnapshotNames;
-import dev.ashlar.protocol.access.KeptVolumeNames;
-import java.util.Arrays;
-import java.util.Optional;
+import dev.ashlar.volume.catalog.VolumeRef;
 
 /**
  * The name of a volume, {@code NAME}, or of one of its snapshots, {@code NAME@SNAP}.
@@ -13,64 +9,18 @@ import java.util.Optional;
  * @param snapshot empty for the volume itself
  */
 public record VolumeName(String volume, String snapshot) {
-
+  /** Fails with INVALID unless the text is such a name. */
   public static VolumeName parse(String text) throws AshlarException {
-    return tryParse(text)
-        .orElseThrow(() ->
-            new AshlarException(
-                ErrorCode.INVALID,
-                "'"
-                    + text
-                    + "' is not a valid NAME or NAME@SNAP: each part "
-                    + SnapshotNames.RULE));
+    VolumeRef parsed = VolumeRef.parse(text);
+    return new VolumeName(parsed.volume(), parsed.snapshot());
   }
 
-  static Optional<VolumeName> tryParse(String text) {
-    String[] parts = text.split("@", 2);
-    return Arrays.stream(parts).allMatch(SnapshotNames::isValid)
-        ? Optional.of(new VolumeName(parts[0], parts.length == 1 ? "" : parts[1]))
-        : Optional.empty();
-  }
-
-  public boolean isSnapshot() {
-    return !snapshot.isEmpty();
-  }
-
-  /** Whether this is the internal name of a removed volume that the cluster keeps. */
-  boolean isKept() {
-    return KeptVolumeNames.matches(volume);
-  }
-
-  public VolumeName withoutSnapshot() {
-    return new VolumeName(volume, "");
-  }
-
-  /** The subject of a message: "Volume db" or "Snapshot db@monday". */
-  String title() {
-    return (isSnapshot() ? "Snapshot " : "Volume ") + this;
+  VolumeRef toRef() {
+    return new VolumeRef(volume, snapshot);
   }
 
   @Override
   public String toString() {
-    return isSnapshot() ? volume + "@" + snapshot : volume;
-  }
-
-  /** Fails with INVALID if this names a snapshot. */
-  public void requireVolume() throws AshlarException {
-    requireKind(false);
-  }
-
-  /** Fails with INVALID if this names a volume. */
-  public void requireSnapshot() throws AshlarException {
-    requireKind(true);
-  }
-
-  /** Fails with INVALID unless this is a snapshot or a volume, as the caller needs. */
-  public void requireKind(boolean snapshotNeeded) throws AshlarException {
-    if (isSnapshot() != snapshotNeeded) {
-      String expected = snapshotNeeded ? "a snapshot, NAME@SNAP" : "a volume name without '@'";
-      throw new AshlarException(
-          ErrorCode.INVALID, "Expected " + expected + ", but got '" + this + "'");
-    }
+    return toRef().toString();
   }
 }

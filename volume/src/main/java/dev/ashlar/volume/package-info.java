@@ -1,4 +1,7 @@
-/** Block volumes stored as files of a cluster: names, snapshots, attachment and raw images. */
+/**
+ * The public API of volumes, which is their replication. The packages below this one are no part of
+ * the API, and do not use it.
+ */
 @NullMarked
 package dev.ashlar.volume;
 

@@ -1,9 +1,9 @@
 package dev.ashlar.cli.fill;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -29,7 +29,7 @@ record AgedVolume(SeededFiles files, String name, int size) {
   }
 
   void create() throws IOException {
-    Volumes volumes = volumes();
+    VolumeService volumes = volumes();
     volumes.create(volume(), size, "");
     try (AttachedVolume device = volumes.attach(volume(), () -> MEMORY_BYTES)) {
       device.write(0, ByteBuffer.wrap(files.content(name, size)));
@@ -55,7 +55,7 @@ record AgedVolume(SeededFiles files, String name, int size) {
     verify(volume(), image);
   }
 
-  private void verify(VolumeName source, byte[] expected) throws AshlarException {
+  private void verify(VolumeRef source, byte[] expected) throws AshlarException {
     try (AttachedVolume device = volumes().attachReadOnly(source, () -> MEMORY_BYTES)) {
       ByteBuffer actual = ByteBuffer.allocate(size);
       device.read(0, actual);
@@ -77,15 +77,15 @@ record AgedVolume(SeededFiles files, String name, int size) {
     }
   }
 
-  private VolumeName volume() {
-    return new VolumeName(name, "");
+  private VolumeRef volume() {
+    return new VolumeRef(name, "");
   }
 
-  private VolumeName snapshot(int round) {
-    return new VolumeName(name, "round-" + round);
+  private VolumeRef snapshot(int round) {
+    return new VolumeRef(name, "round-" + round);
   }
 
-  private Volumes volumes() {
-    return new Volumes(files.fs(), files.world(), "ashlar fill", IO_TIMEOUT);
+  private VolumeService volumes() {
+    return new VolumeService(files.fs(), files.world(), "ashlar fill", IO_TIMEOUT);
   }
 }

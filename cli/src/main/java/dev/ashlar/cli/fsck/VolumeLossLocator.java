@@ -8,15 +8,15 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.damage.LostPiece;
 import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.Damage;
 import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.files.LossFinder;
 import dev.ashlar.volume.files.LostExtents;
 import dev.ashlar.volume.files.StoreName;
 import dev.ashlar.volume.files.VolumeDirectory;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
@@ -64,7 +64,7 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
   private Salvage.Report map(
       AshlarFileSystem fs, String name, LostChunks chunks, Consumer<LostPiece> pieces)
       throws AshlarException {
-    return volumes(fs).locateLoss(VolumeName.parse(name), finder(fs, chunks), pieces);
+    return volumes(fs).locateLoss(VolumeRef.parse(name), finder(fs, chunks), pieces);
   }
 
   @Override
@@ -76,8 +76,8 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
 
   @Override
   public List<String> history(AshlarFileSystem fs, String volume) throws AshlarException {
-    Volumes volumes = volumes(fs);
-    VolumeName name = VolumeName.parse(volume);
+    VolumeService volumes = volumes(fs);
+    VolumeRef name = VolumeRef.parse(volume);
     if (!volumes.names(volume).contains(name)) {
       return List.of();
     }
@@ -91,7 +91,7 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
   @Override
   public GoodCopy open(AshlarFileSystem fs, String name) throws AshlarException {
     AttachedVolume volume =
-        volumes(fs).attachReadOnly(VolumeName.parse(name), () -> COPY_MEMORY_BYTES);
+        volumes(fs).attachReadOnly(VolumeRef.parse(name), () -> COPY_MEMORY_BYTES);
     return new GoodCopy() {
       @Override
       public long size() {
@@ -115,8 +115,8 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
     };
   }
 
-  private static Volumes volumes(AshlarFileSystem fs) {
-    return new Volumes(fs, RealWorld.INSTANCE, "ashlar fsck", Duration.ZERO);
+  private static VolumeService volumes(AshlarFileSystem fs) {
+    return new VolumeService(fs, RealWorld.INSTANCE, "ashlar fsck", Duration.ZERO);
   }
 
   @Override

@@ -23,7 +23,7 @@ import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.catalog.VolumeRef;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -208,7 +208,7 @@ public final class SecurityCommand extends CompoundCommand {
   private static String volume(Invocation in) throws UsageException {
     String name = in.text("volume", "");
     try {
-      if (VolumeName.parse(VolumeFiles.prefixOf(name)).isSnapshot()) {
+      if (VolumeRef.parse(VolumeFiles.prefixOf(name)).isSnapshot()) {
         throw new UsageException("--volume takes the name of a volume, not of a snapshot");
       }
     } catch (AshlarException e) {

@@ -13,9 +13,9 @@ import dev.ashlar.protocol.internal.job.Job;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Duration;
@@ -34,7 +34,7 @@ public final class BusyWorkload {
   public static final String NAME = "busy";
 
   private static final Logger LOG = LoggerFactory.getLogger(BusyWorkload.class);
-  private static final VolumeName VOLUME = new VolumeName(NAME, "");
+  private static final VolumeRef VOLUME = new VolumeRef(NAME, "");
   private static final long VOLUME_BYTES = 16 << 20;
   private static final long BACKUP_ID = 1;
   private static final long QUOTA = 1L << 60;
@@ -45,7 +45,7 @@ public final class BusyWorkload {
 
   /** Creates the missing parts, and returns once the clients run. Needs an admin's connection. */
   public static void prepare(AshlarFileSystem fs) throws IOException {
-    Volumes volumes = volumes(fs);
+    VolumeService volumes = volumes(fs);
     if (!volumes.names().contains(VOLUME)) {
       volumes.create(VOLUME, VOLUME_BYTES, "");
     }
@@ -84,7 +84,7 @@ public final class BusyWorkload {
 
     @Override
     public void run() {
-      Volumes volumes = volumes(fs);
+      VolumeService volumes = volumes(fs);
       try {
         if (volumes.names().contains(VOLUME)) {
           try (PosixFileSystem posix = new PosixFileSystem(fs);
@@ -106,7 +106,7 @@ public final class BusyWorkload {
     }
   }
 
-  private static Volumes volumes(AshlarFileSystem fs) {
-    return new Volumes(fs, RealWorld.INSTANCE, "ashlar up --" + NAME, TIMEOUT);
+  private static VolumeService volumes(AshlarFileSystem fs) {
+    return new VolumeService(fs, RealWorld.INSTANCE, "ashlar up --" + NAME, TIMEOUT);
   }
 }

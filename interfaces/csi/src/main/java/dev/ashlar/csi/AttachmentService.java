@@ -5,7 +5,7 @@ import dev.ashlar.csi.v1.ControllerPublishResponse;
 import dev.ashlar.csi.v1.ControllerUnpublishRequest;
 import dev.ashlar.csi.v1.Empty;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
-import dev.ashlar.volume.attachment.Attachments;
+import dev.ashlar.volume.hosting.Attachments;
 import io.grpc.Status;
 import java.io.IOException;
 import java.time.Duration;

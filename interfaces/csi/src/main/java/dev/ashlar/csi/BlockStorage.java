@@ -8,10 +8,10 @@ import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeInfo;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeInfo;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -22,14 +22,14 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /** Implements CSI volumes of the block kind as Ashlar volumes. */
-record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
+record BlockStorage(AshlarFileSystem fs, VolumeService volumes) implements Storage {
   private static final Duration DETACH_WAIT = Duration.ofSeconds(4);
   private static final int XFS_MAGIC = 0x58465342;
   private static final int EXT4_MAGIC_OFFSET = 1080;
   private static final short EXT4_MAGIC = 0x53EF;
 
   BlockStorage(AshlarFileSystem fs) {
-    this(fs, new Volumes(fs, RealWorld.INSTANCE, "the CSI driver", Duration.ofMinutes(1)));
+    this(fs, new VolumeService(fs, RealWorld.INSTANCE, "the CSI driver", Duration.ofMinutes(1)));
   }
 
   private Optional<Attr> file(Id id) throws AshlarException {

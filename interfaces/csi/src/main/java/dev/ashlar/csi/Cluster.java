@@ -4,7 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.volume.attachment.Attachments;
+import dev.ashlar.volume.hosting.Attachments;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

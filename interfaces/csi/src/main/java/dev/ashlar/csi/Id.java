@@ -3,7 +3,7 @@ package dev.ashlar.csi;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.protocol.SnapshotNames;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.catalog.VolumeRef;
 import java.util.HexFormat;
 import java.util.Locale;
 import java.util.Optional;
@@ -77,8 +77,8 @@ record Id(Kind kind, String name, String snapshot) {
   }
 
   /** Returns the name in the form that the volume commands take. */
-  VolumeName volumeName() {
-    return new VolumeName(name, snapshot);
+  VolumeRef volumeName() {
+    return new VolumeRef(name, snapshot);
   }
 
   @Override

@@ -4,7 +4,7 @@ import dev.ashlar.csi.v1.CapacityRange;
 import dev.ashlar.csi.v1.CreateVolumeRequest;
 import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.volume.attachment.Attachments;
+import dev.ashlar.volume.hosting.Attachments;
 import io.grpc.Status;
 import java.util.List;
 import java.util.Map;

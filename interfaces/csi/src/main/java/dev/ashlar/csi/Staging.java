@@ -6,7 +6,7 @@ import dev.ashlar.linux.MountEntry;
 import dev.ashlar.mount.linux.KernelMount;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.volume.attachment.Attachments;
+import dev.ashlar.volume.hosting.Attachments;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;

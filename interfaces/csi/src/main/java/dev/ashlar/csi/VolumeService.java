@@ -21,7 +21,7 @@ import dev.ashlar.csi.v1.VolumeResponse;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.volume.attachment.Attachments;
+import dev.ashlar.volume.hosting.Attachments;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;

@@ -34,11 +34,11 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.testing.ProcessCluster;
 import dev.ashlar.torture.Await;
-import dev.ashlar.volume.VolumeConnection;
-import dev.ashlar.volume.VolumeHost;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.attachment.Attachments;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.hosting.Attachments;
+import dev.ashlar.volume.hosting.VolumeConnection;
+import dev.ashlar.volume.hosting.VolumeHost;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.InputStream;
@@ -208,7 +208,7 @@ class ControllerTest {
   @Test
   void volumeInUseOutsideOfKubernetesIsNotDeleted() throws IOException {
     String id = csi.create("v", RAW, MIB, "");
-    VolumeName name = Id.parse(id).orElseThrow().volumeName();
+    VolumeRef name = Id.parse(id).orElseThrow().volumeName();
     VolumeHost gateway =
         new VolumeHost(new BlockStorage(fs).volumes(), VolumeConfig.DEFAULT_MEMORY_BYTES, true);
     try (VolumeConnection _ = gateway.connect(name, false, "a guest")) {
@@ -382,10 +382,10 @@ class ControllerTest {
     String data = "block:data-0badcafe";
     String shared = "_aafca8f3-739a-36e1-9d3d-959152b8c5a7-00000001";
     BlockStorage blocks = new BlockStorage(fs);
-    blocks.volumes().create(new VolumeName("data-0badcafe", ""), MIB, "mirror-2");
-    blocks.volumes().create(new VolumeName("old-00000003", ""), MIB, "");
-    blocks.volumes().snapshot(new VolumeName("data-0badcafe", "nightly"));
-    blocks.volumes().resize(new VolumeName("data-0badcafe", ""), 2 * MIB, false);
+    blocks.volumes().create(new VolumeRef("data-0badcafe", ""), MIB, "mirror-2");
+    blocks.volumes().create(new VolumeRef("old-00000003", ""), MIB, "");
+    blocks.volumes().snapshot(new VolumeRef("data-0badcafe", "nightly"));
+    blocks.volumes().resize(new VolumeRef("data-0badcafe", ""), 2 * MIB, false);
     fs.quotas().set(fs.mkdirs("/.csi/directories/" + shared, 0777).inode(), 3 * MIB, 0);
 
     CreateVolumeRequest again =

@@ -30,7 +30,7 @@ import dev.ashlar.linux.MountEntry;
 import dev.ashlar.linux.ProcFs;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.testing.ProcessCluster;
-import dev.ashlar.volume.attachment.Attachments;
+import dev.ashlar.volume.hosting.Attachments;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;

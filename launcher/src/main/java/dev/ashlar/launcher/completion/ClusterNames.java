@@ -20,7 +20,7 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.SiteJob;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -127,7 +127,7 @@ record ClusterNames(Terminal terminal) implements Completer.Names {
     boolean snapshots =
         kind == ValueKind.VOLUME_SNAPSHOT
             || (kind == ValueKind.VOLUME_OR_SNAPSHOT && prefix.contains("@"));
-    return new Volumes(fs, RealWorld.INSTANCE, "completion", DEFAULT_TIMEOUT)
+    return new VolumeService(fs, RealWorld.INSTANCE, "completion", DEFAULT_TIMEOUT)
         .names(prefix).stream()
             .filter(name -> name.isSnapshot() == snapshots)
             .map(name -> name + (kind == ValueKind.NEW_VOLUME_SNAPSHOT ? "@" : ""))

@@ -4,11 +4,11 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -20,14 +20,14 @@ import java.util.Random;
  * summary.
  */
 final class DemoVolume implements AutoCloseable {
-  private static final VolumeName NAME = new VolumeName("disk", "");
-  private static final VolumeName SNAPSHOT = new VolumeName("disk", "before");
+  private static final VolumeRef NAME = new VolumeRef("disk", "");
+  private static final VolumeRef SNAPSHOT = new VolumeRef("disk", "before");
   private static final long SIZE = 1L << 40;
   private static final int USED_BYTES = 16 << 20;
   private static final int WRITE_BYTES = 4096;
   private static final int OVERWRITES = 1000;
 
-  private final Volumes volumes;
+  private final VolumeService volumes;
   private final AttachedVolume volume;
   private final Random random = new Random(1);
   private final byte[] original = new byte[USED_BYTES];
@@ -36,7 +36,7 @@ final class DemoVolume implements AutoCloseable {
   DemoVolume(AshlarFileSystem fs) throws IOException {
     random.nextBytes(original);
     current = original.clone();
-    volumes = new Volumes(fs, RealWorld.INSTANCE, "ashlar demo", Duration.ofMinutes(1));
+    volumes = new VolumeService(fs, RealWorld.INSTANCE, "ashlar demo", Duration.ofMinutes(1));
     volumes.create(NAME, SIZE, "");
     volume = volumes.attach(NAME, () -> VolumeConfig.DEFAULT_MEMORY_BYTES);
   }
@@ -69,7 +69,7 @@ final class DemoVolume implements AutoCloseable {
     return "the volume has every overwrite, the snapshot has the original bytes";
   }
 
-  private static void compare(VolumeName name, BlockDevice device, byte[] expected)
+  private static void compare(VolumeRef name, BlockDevice device, byte[] expected)
       throws IOException {
     byte[] actual = new byte[expected.length];
     device.read(0, ByteBuffer.wrap(actual));

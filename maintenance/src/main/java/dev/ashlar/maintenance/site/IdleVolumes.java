@@ -5,9 +5,9 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.SiteJob.Member;
-import dev.ashlar.volume.VolumeDiff;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.MapComparison;
+import dev.ashlar.volume.inspection.VolumeDiff;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
@@ -35,14 +35,14 @@ final class IdleVolumes {
   }
 
   private boolean equalsRound(SiteAccess site, Member last) throws AshlarException {
-    VolumeName volume = new VolumeName(last.volume(), "");
+    VolumeRef volume = new VolumeRef(last.volume(), "");
     // The masters fold an open journal before they answer this.
     Attr log = site.fs.getattr(site.volumes.identity(volume));
     Version now = new Version(site.cluster, last.round(), log.inode(), log.version());
     if (now.equals(unchanged.get(last.volume()))) {
       return true;
     }
-    VolumeName round = new VolumeName(last.volume(), last.round());
+    VolumeRef round = new VolumeRef(last.volume(), last.round());
     try (VolumeDiff earlier = site.volumes.diff(null, round);
         VolumeDiff diff = site.volumes.diff(round, volume)) {
       if (diff.size() != earlier.size() || hasChanges(diff)) {

@@ -9,7 +9,7 @@ import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;
 import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.replication.internal.JobEnd;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.catalog.VolumeRef;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -83,7 +83,7 @@ final class RemovedVolumes {
               .named(site.fs.resolve(VolumeFiles.DIRECTORY).attr().inode(), member.name(), 0)
               .attempt(() ->
                   Calls.attempt(
-                      () -> site.volumes.remove(new VolumeName(member.name(), snapshot)),
+                      () -> site.volumes.remove(new VolumeRef(member.name(), snapshot)),
                       ErrorCode.NOT_FOUND,
                       ErrorCode.PERMISSION));
     }
@@ -100,7 +100,7 @@ final class RemovedVolumes {
           || !JobEnd.expire(
               site.side(member.name()),
               member.leftMs(),
-              () -> site.volumes.removeCopy(new VolumeName(member.name(), "")))) {
+              () -> site.volumes.removeCopy(new VolumeRef(member.name(), "")))) {
         return false;
       }
       removeLastRound(site, member);

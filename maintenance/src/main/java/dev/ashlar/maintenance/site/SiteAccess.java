@@ -18,9 +18,9 @@ import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.internal.JobNote;
 import dev.ashlar.replication.internal.ReplicationJob;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.VolumeReplica;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.replica.VolumeReplica;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -40,7 +40,7 @@ public final class SiteAccess {
 
   final AshlarFileSystem fs;
   final World world;
-  final Volumes volumes;
+  final VolumeService volumes;
   final long cluster;
 
   /** Names the cluster for people. */
@@ -63,8 +63,8 @@ public final class SiteAccess {
     volumes = volumes(fs, world, process);
   }
 
-  static Volumes volumes(AshlarFileSystem fs, World world, String process) {
-    return new Volumes(fs, world, process, IO_TIMEOUT);
+  static VolumeService volumes(AshlarFileSystem fs, World world, String process) {
+    return new VolumeService(fs, world, process, IO_TIMEOUT);
   }
 
   static boolean isVolume(String name) {
@@ -76,7 +76,7 @@ public final class SiteAccess {
    */
   Replica replica(String name) {
     return isVolume(name)
-        ? new VolumeReplica(volumes, new VolumeName(name, ""), notices)
+        ? new VolumeReplica(volumes, new VolumeRef(name, ""), notices)
         : new DirectoryReplica(fs, world, name, notices);
   }
 
@@ -142,11 +142,11 @@ public final class SiteAccess {
     return volumesIn(volumes, job);
   }
 
-  static List<String> volumesIn(Volumes volumes, SiteJob job) throws AshlarException {
+  static List<String> volumesIn(VolumeService volumes, SiteJob job) throws AshlarException {
     SiteJob.Scope scope = job.scope();
     List<String> names = new ArrayList<>();
     if (scope.volumes()) {
-      for (VolumeName name : volumes.names(scope.prefix())) {
+      for (VolumeRef name : volumes.names(scope.prefix())) {
         if (!name.isSnapshot() && SiteDrill.cloneIdentity(volumes, job, name).isEmpty()) {
           names.add(name.volume());
         }

@@ -14,8 +14,8 @@ import dev.ashlar.protocol.message.SiteJob.Member;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Trees;
 import dev.ashlar.replication.internal.NewDirectories;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -49,7 +49,7 @@ public final class SiteDrill {
    * does not tell, because the names of jobs and volumes may both have dots. It must also be a
    * clone of a round of exactly the volume that the rest of its name stands for.
    */
-  static Optional<Long> cloneIdentity(Volumes volumes, SiteJob job, VolumeName volume)
+  static Optional<Long> cloneIdentity(VolumeService volumes, SiteJob job, VolumeRef volume)
       throws AshlarException {
     if (volume.isSnapshot() || !volume.volume().startsWith(volumePrefix(job))) {
       return Optional.empty();
@@ -64,9 +64,9 @@ public final class SiteDrill {
             .map(_ -> identity);
   }
 
-  private static Map<VolumeName, Long> clones(SiteAccess site, SiteJob job) throws AshlarException {
-    Map<VolumeName, Long> clones = new LinkedHashMap<>();
-    for (VolumeName volume : site.volumes.names(volumePrefix(job))) {
+  private static Map<VolumeRef, Long> clones(SiteAccess site, SiteJob job) throws AshlarException {
+    Map<VolumeRef, Long> clones = new LinkedHashMap<>();
+    for (VolumeRef volume : site.volumes.names(volumePrefix(job))) {
       cloneIdentity(site.volumes, job, volume).ifPresent(identity -> clones.put(volume, identity));
     }
     return clones;
@@ -125,7 +125,7 @@ public final class SiteDrill {
   private static Snapshots.Hold hold(SiteAccess site, Member member) throws AshlarException {
     return member.volume().isEmpty()
         ? site.fs.snapshots().holdWhileOpen(inode(site, member), member.round())
-        : site.volumes.holdWhileOpen(new VolumeName(member.volume(), member.round()));
+        : site.volumes.holdWhileOpen(new VolumeRef(member.volume(), member.round()));
   }
 
   private static long inode(SiteAccess site, Member directory) throws AshlarException {
@@ -142,8 +142,8 @@ public final class SiteDrill {
           .cloneInto(site.fs.snapshots().get(inode(site, member), member.round()), clone);
       return path;
     }
-    VolumeName clone = VolumeName.parse(volumePrefix(job) + member.volume());
-    site.volumes.cloneSnapshot(new VolumeName(member.volume(), member.round()), clone);
+    VolumeRef clone = VolumeRef.parse(volumePrefix(job) + member.volume());
+    site.volumes.cloneSnapshot(new VolumeRef(member.volume(), member.round()), clone);
     return clone.toString();
   }
 
@@ -151,7 +151,7 @@ public final class SiteDrill {
       throws IOException {
     SiteJob job = site.require(name);
     Attr began = Calls.orNull(() -> site.fs.resolve(home(job), false).attr(), ErrorCode.NOT_FOUND);
-    for (Map.Entry<VolumeName, Long> clone : clones(site, job).entrySet()) {
+    for (Map.Entry<VolumeRef, Long> clone : clones(site, job).entrySet()) {
       site.volumes.removeWithSnapshots(clone.getKey(), clone.getValue());
     }
     if (began != null && findHome(site, job).isPresent()) {

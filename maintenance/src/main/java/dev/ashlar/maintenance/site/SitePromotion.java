@@ -12,7 +12,7 @@ import dev.ashlar.protocol.message.SiteJob.Member;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.replication.internal.Promotion;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.catalog.VolumeRef;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -92,7 +92,7 @@ public final class SitePromotion {
     if (SiteAccess.isVolume(member.name())) {
       var _ =
           Calls.attempt(
-              () -> site.volumes.remove(new VolumeName(member.name(), TreeReceiver.MARKER)),
+              () -> site.volumes.remove(new VolumeRef(member.name(), TreeReceiver.MARKER)),
               ErrorCode.NOT_FOUND);
     }
     return replica.snapshots().stream().anyMatch(point -> point.name().equals(member.round()));

@@ -20,7 +20,7 @@ import dev.ashlar.replication.internal.CopySettings;
 import dev.ashlar.replication.internal.JobSettings;
 import dev.ashlar.replication.internal.Promotion;
 import dev.ashlar.replication.internal.ReplicationJob;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.catalog.VolumeRef;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -220,7 +220,7 @@ final class SiteRound {
 
   /** The volume of which it is a clone, or an empty string. */
   private String originOf(String volume) throws AshlarException {
-    String origin = from.volumes.info(new VolumeName(volume, "")).origin();
+    String origin = from.volumes.info(new VolumeRef(volume, "")).origin();
     return origin == null ? "" : origin.split("@", 2)[0];
   }
 
@@ -266,7 +266,7 @@ final class SiteRound {
       String round = job(name).nextRoundName();
       rounds.put(name, round);
       if (SiteAccess.isVolume(name)) {
-        long log = from.volumes.identity(new VolumeName(name, ""));
+        long log = from.volumes.identity(new VolumeRef(name, ""));
         logs.add(new ExtentCommand.Freeze.File(log, name + "@" + round));
         volumes = volumes != 0 ? volumes : from.fs.resolve(VolumeFiles.DIRECTORY).attr().inode();
         sameVolumes = sameVolumes.named(volumes, name, log);

@@ -11,7 +11,7 @@ import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -51,7 +51,7 @@ public final class SiteStatus {
   public SiteStatus(AshlarFileSystem fs, long nowMs) throws AshlarException {
     jobs = fs.snapshots().siteJobs();
     sides = fs.snapshots().replicas(0, "");
-    Volumes all = SiteAccess.volumes(fs, RealWorld.INSTANCE, "ashlar replication");
+    VolumeService all = SiteAccess.volumes(fs, RealWorld.INSTANCE, "ashlar replication");
     for (SiteJob job : jobs) {
       if (job.isInUse()) {
         volumes.put(job.name(), SiteAccess.volumesIn(all, job));

@@ -48,8 +48,8 @@ import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.testing.RandomRecords;
 import dev.ashlar.torture.Await;
-import dev.ashlar.volume.KeptVolume;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.lifecycle.KeptVolume;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -472,7 +472,7 @@ class AccessControlTest {
         "volume info rented@one",
         "volume rm rented --with-snapshots");
     KeptVolume kept =
-        new Volumes(admin, RealWorld.INSTANCE, "test", Duration.ZERO)
+        new VolumeService(admin, RealWorld.INSTANCE, "test", Duration.ZERO)
             .kept().list().stream()
                 .filter(each -> each.name().equals("rented"))
                 .findFirst()

@@ -29,8 +29,8 @@ import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeRequest;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -247,8 +247,9 @@ class BackgroundJobsTest {
 
   @Test
   void healthNamesAFailingVolumeWhileTheOthersAreServed() throws Exception {
-    Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
-    volumes.create(new VolumeName("sound", ""), 1 << 20, "");
+    VolumeService volumes =
+        new VolumeService(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
+    volumes.create(new VolumeRef("sound", ""), 1 << 20, "");
     long directory = schedule("/.volumes", "sound", HOUR_MS);
     long old = put(fs, "/.volumes/sound@" + OLD).inode();
     fs.setxattr(old, "system.volume.guid", new byte[] {'x'}, false, false);
@@ -267,14 +268,14 @@ class BackgroundJobsTest {
               failing("schedule").contains("volume alias")
                   && failing("cleaner").contains("volume garbage"));
       InProcessCluster.await(
-          "the old snapshot to go", () -> !volumes.names().contains(new VolumeName("sound", OLD)));
+          "the old snapshot to go", () -> !volumes.names().contains(new VolumeRef("sound", OLD)));
       assertEquals(
           List.of("sound"),
-          volumes.names().stream().filter(VolumeName::isSnapshot).map(VolumeName::volume).toList());
+          volumes.names().stream().filter(VolumeRef::isSnapshot).map(VolumeRef::volume).toList());
 
       fs.unlink(directory, "garbage");
       fs.unlink(directory, "alias");
-      volumes.create(new VolumeName("alias", ""), 1 << 20, "");
+      volumes.create(new VolumeRef("alias", ""), 1 << 20, "");
       InProcessCluster.await(
           "health to recover", () -> (failing("schedule") + failing("cleaner")).isEmpty());
     }

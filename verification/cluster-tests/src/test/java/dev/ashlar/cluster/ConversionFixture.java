@@ -11,7 +11,7 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.testing.Seed;
-import dev.ashlar.volume.AttachedVolume;
+import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.files.LogHead;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -17,11 +17,11 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.IdentityRole;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -42,12 +42,12 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class DiskRecoveryTest {
   private static final int SIZE = 16 << 20;
-  private static final VolumeName VOLUME = new VolumeName("disk", "");
+  private static final VolumeRef VOLUME = new VolumeRef("disk", "");
 
   @TempDir Path dir;
 
-  private static Volumes volumes(AshlarFileSystem fs) {
-    return new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
+  private static VolumeService volumes(AshlarFileSystem fs) {
+    return new VolumeService(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
   }
 
   private static void overwrite(BlockDevice device, int generation) throws AshlarException {
@@ -149,7 +149,7 @@ class DiskRecoveryTest {
               List<String> names =
                   Stream.concat(
                           fs.snapshots().list(0).stream().map(TreeReply.Snapshot::name),
-                          volumes(fs).names().stream().map(VolumeName::toString))
+                          volumes(fs).names().stream().map(VolumeRef::toString))
                       .toList();
               seen.addAll(names);
               return seen.size() >= 11 && names.size() == 7; // two are named "busy"

@@ -17,11 +17,11 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.testing.Ports;
 import dev.ashlar.testing.Seed;
-import dev.ashlar.volume.LeasedLogs;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.lease.LeasedLogs;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import dev.ashlar.volume.log.PipelinedLogFile;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
@@ -90,7 +90,7 @@ final class EarlyUploadTest {
     private final AshlarFileSystem fs;
     private final AshlarFileSystem admin;
     private final Fault fault;
-    private final VolumeName name;
+    private final VolumeRef name;
     private final PipelinedLogFile log;
     private final Volume volume;
     private final byte[] model = new byte[SIZE];
@@ -103,8 +103,9 @@ final class EarlyUploadTest {
       this.fs = fs;
       this.admin = admin;
       this.fault = fault;
-      name = new VolumeName("volume-" + fault, "");
-      new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1)).create(name, SIZE, "");
+      name = new VolumeRef("volume-" + fault, "");
+      new VolumeService(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1))
+          .create(name, SIZE, "");
       log = LeasedLogs.lease(fs, name);
       Class<?>[] type = {PipelinedLogFile.class};
       Object spy =

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
+import dev.ashlar.block.image.RawImages;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.fsck.ClusterFsck;
@@ -41,10 +42,9 @@ import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.testing.Seed;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.RawImages;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.engine.LenientReader;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import dev.ashlar.volume.log.RangeSet;
 import dev.ashlar.volume.log.RangeSet.Range;
 import java.io.ByteArrayOutputStream;
@@ -293,7 +293,7 @@ class ExactLossTest extends StoreFixture {
     return copy;
   }
 
-  private static List<Range> export(Volumes client, String volume, OutputStream image)
+  private static List<Range> export(VolumeService client, String volume, OutputStream image)
       throws IOException {
     try (AttachedVolume attached = client.attachReadOnly(name(volume), MEMORY, true)) {
       LenientReader reader = new LenientReader(attached);
@@ -303,7 +303,7 @@ class ExactLossTest extends StoreFixture {
   }
 
   /** A volume that cannot be opened has no ranges. */
-  private static List<Range> lostIn(Volumes client, String volume) throws IOException {
+  private static List<Range> lostIn(VolumeService client, String volume) throws IOException {
     return Calls.orElse(
         () -> export(client, volume, OutputStream.nullOutputStream()),
         List.of(),
@@ -361,7 +361,7 @@ class ExactLossTest extends StoreFixture {
           assertEquals(found.files.getOrDefault(path, List.of()), read(user, path), path);
         }
       }
-      Volumes own = new Volumes(guest, RealWorld.INSTANCE, "guest", Duration.ZERO);
+      VolumeService own = new VolumeService(guest, RealWorld.INSTANCE, "guest", Duration.ZERO);
       assertEquals(found.volumes.getOrDefault("v", List.of()), lostIn(own, "v"));
     }
   }

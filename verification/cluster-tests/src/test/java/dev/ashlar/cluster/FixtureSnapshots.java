@@ -17,11 +17,11 @@ import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.StreamReader;
 import dev.ashlar.replication.StreamWriter;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.VolumeReplica;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.replica.VolumeReplica;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -37,12 +37,12 @@ import java.util.List;
 final class FixtureSnapshots {
   private static final byte[] OLD = FixtureFiles.bytes(12, 150_000);
   private static final byte[] NEW = FixtureFiles.bytes(13, 8_192);
-  private static final VolumeName VOLUME = new VolumeName("disk", "");
+  private static final VolumeRef VOLUME = new VolumeRef("disk", "");
 
   private FixtureSnapshots() {}
 
-  private static Volumes volumes(AshlarFileSystem fs) {
-    return new Volumes(fs, RealWorld.INSTANCE, "the fixture", Duration.ofSeconds(30));
+  private static VolumeService volumes(AshlarFileSystem fs) {
+    return new VolumeService(fs, RealWorld.INSTANCE, "the fixture", Duration.ofSeconds(30));
   }
 
   private static Replica tree(AshlarFileSystem fs, String path) {
@@ -81,7 +81,7 @@ final class FixtureSnapshots {
       receive(
           fs,
           "volume.stream",
-          new VolumeReplica(volumes(fs), new VolumeName("received", ""), _ -> {}));
+          new VolumeReplica(volumes(fs), new VolumeRef("received", ""), _ -> {}));
       fs.snapshots()
           .schedule(
               new TreeCommand.SetSchedule(
@@ -122,9 +122,9 @@ final class FixtureSnapshots {
       assertEquals("file", fs.readlink(fs.resolve("/" + top + "/sub/moved", false).attr().inode()));
     }
     receive(
-        fs, "volume.stream", new VolumeReplica(volumes(fs), new VolumeName("copy", ""), _ -> {}));
+        fs, "volume.stream", new VolumeReplica(volumes(fs), new VolumeRef("copy", ""), _ -> {}));
     for (String name : List.of("received", "copy")) {
-      VolumeName volume = new VolumeName(name, "");
+      VolumeRef volume = new VolumeRef(name, "");
       assertEquals(
           new VolumeReplica(volumes(fs), VOLUME, _ -> {}).named("a").guid(),
           new VolumeReplica(volumes(fs), volume, _ -> {}).named("a").guid());

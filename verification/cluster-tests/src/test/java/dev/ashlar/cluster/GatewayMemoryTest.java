@@ -9,12 +9,12 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.torture.Await;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeConnection;
-import dev.ashlar.volume.VolumeHost;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.hosting.VolumeConnection;
+import dev.ashlar.volume.hosting.VolumeHost;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -31,8 +31,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 class GatewayMemoryTest {
   private static final int BLOCK = 4096;
 
-  private static Volumes volumes(AshlarFileSystem fs) {
-    return new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1));
+  private static VolumeService volumes(AshlarFileSystem fs) {
+    return new VolumeService(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1));
   }
 
   private static ByteBuffer read(VolumeConnection client, long offset, int length)
@@ -47,8 +47,8 @@ class GatewayMemoryTest {
       throws IOException {
     byte[] content = new byte[9 << 20];
     new SplittableRandom(1).nextBytes(content);
-    VolumeName name = VolumeName.parse("many-extents");
-    VolumeName snapshot = VolumeName.parse("many-extents@one");
+    VolumeRef name = VolumeRef.parse("many-extents");
+    VolumeRef snapshot = VolumeRef.parse("many-extents@one");
     try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
       volumes(fs).create(name, content.length, "mirror-1-16k-16k");
       try (AttachedVolume volume = volumes(fs).attach(name, () -> 8 << 20)) {
@@ -72,8 +72,8 @@ class GatewayMemoryTest {
   void idleSnapshotReleasesItsReadAhead(LocalCluster cluster) throws IOException {
     byte[] content = new byte[3 << 20];
     new SplittableRandom(2).nextBytes(content);
-    VolumeName name = VolumeName.parse("read-ahead");
-    VolumeName snapshot = VolumeName.parse("read-ahead@one");
+    VolumeRef name = VolumeRef.parse("read-ahead");
+    VolumeRef snapshot = VolumeRef.parse("read-ahead@one");
     try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
       volumes(fs).create(name, content.length, "");
       try (AttachedVolume volume = volumes(fs).attach(name, () -> 8 << 20)) {

@@ -11,12 +11,12 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.torture.Await;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeConnection;
-import dev.ashlar.volume.VolumeHost;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.hosting.VolumeConnection;
+import dev.ashlar.volume.hosting.VolumeHost;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -38,7 +38,7 @@ class IdleDefragmentationTest {
   private final byte[] model = new byte[SIZE];
   private final VolumeHost gateway = new VolumeHost(volumes(), MEMORY, true);
 
-  private record FragmentedVolume(VolumeName name, long inode, long logBytes) {
+  private record FragmentedVolume(VolumeRef name, long inode, long logBytes) {
     long growth() throws AshlarException {
       return fs.getattr(inode).size() - logBytes;
     }
@@ -58,12 +58,12 @@ class IdleDefragmentationTest {
     }
   }
 
-  private static Volumes volumes() {
-    return new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1));
+  private static VolumeService volumes() {
+    return new VolumeService(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1));
   }
 
   private FragmentedVolume createFragmented(String volumeName) throws IOException {
-    VolumeName name = VolumeName.parse(volumeName);
+    VolumeRef name = VolumeRef.parse(volumeName);
     new SplittableRandom(1).nextBytes(model);
     volumes().create(name, SIZE, "");
     try (AttachedVolume volume = volumes().attach(name, () -> MEMORY)) {

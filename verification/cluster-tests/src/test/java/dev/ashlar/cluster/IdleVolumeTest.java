@@ -20,10 +20,10 @@ import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcSender;
 import dev.ashlar.torture.Await;
-import dev.ashlar.volume.VolumeConnection;
-import dev.ashlar.volume.VolumeHost;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.VolumeConnection;
+import dev.ashlar.volume.hosting.VolumeHost;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.net.UnixDomainSocketAddress;
@@ -59,7 +59,7 @@ class IdleVolumeTest extends VolumeClusterFixture {
     final Queue<String> requests = new ConcurrentLinkedQueue<>();
     final AtomicInteger scans = new AtomicInteger();
     final CompletableFuture<Boolean> resumed = new CompletableFuture<>();
-    final Volumes own;
+    final VolumeService own;
     final VolumeHost host;
     volatile boolean missesEvents;
     volatile boolean stallsWrites;
@@ -99,7 +99,7 @@ class IdleVolumeTest extends VolumeClusterFixture {
           own(
               AshlarFileSystem.connect(
                   ClientConfig.of(cluster.address()), RealWorld.INSTANCE, recording, toServers));
-      own = new Volumes(client, world, "gateway", Duration.ofSeconds(30));
+      own = new VolumeService(client, world, "gateway", Duration.ofSeconds(30));
       host = new VolumeHost(own, 32 << 20, true);
     }
 
@@ -139,9 +139,9 @@ class IdleVolumeTest extends VolumeClusterFixture {
     }
   }
 
-  private VolumeName create(String name) throws IOException {
-    volumes.create(VolumeName.parse(name), 1 << 20, "");
-    return VolumeName.parse(name);
+  private VolumeRef create(String name) throws IOException {
+    volumes.create(VolumeRef.parse(name), 1 << 20, "");
+    return VolumeRef.parse(name);
   }
 
   private long link(String name) throws AshlarException {
@@ -157,18 +157,18 @@ class IdleVolumeTest extends VolumeClusterFixture {
   void idleVolumesSendNothingAndStillFollowEveryChange() throws Exception {
     Gateway idle = new Gateway();
     Gateway other = new Gateway();
-    VolumeName grown = create("grown");
-    VolumeName detached = create("detached");
-    VolumeName shared = create("shared");
-    VolumeName moved = create("moved");
-    VolumeName busy = create("written");
-    volumes.snapshot(VolumeName.parse("grown@one"));
+    VolumeRef grown = create("grown");
+    VolumeRef detached = create("detached");
+    VolumeRef shared = create("shared");
+    VolumeRef moved = create("moved");
+    VolumeRef busy = create("written");
+    volumes.snapshot(VolumeRef.parse("grown@one"));
     VolumeConnection grownWriter = written(idle.host.connect(grown, false, "guest"));
     VolumeConnection grownReader = own(idle.host.connectMapping(grown, true, 0, "guest"));
     VolumeConnection detachedWriter = written(idle.host.connect(detached, false, "guest"));
     VolumeConnection sharedWriter = written(idle.host.connectMapping(shared, true, 0, "guest"));
     VolumeConnection source = written(idle.host.connectMovable(moved, claim(moved), 0, "guest"));
-    own(idle.host.connect(VolumeName.parse("grown@one"), true, "backup"));
+    own(idle.host.connect(VolumeRef.parse("grown@one"), true, "backup"));
     own(idle.host.connect(busy, false, "bystander"));
     VolumeConnection busyWriter = written(other.host.connect(busy, false, "guest"));
     InProcessCluster.await("a scan", () -> idle.scans.get() > 0);
@@ -196,7 +196,7 @@ class IdleVolumeTest extends VolumeClusterFixture {
   void firstRequestAfterAPauseIsFencedWithoutAnEvent() throws Exception {
     Gateway deaf = new Gateway();
     Gateway listening = new Gateway();
-    VolumeName moved = create("moved-unseen");
+    VolumeRef moved = create("moved-unseen");
     VolumeConnection source = own(deaf.host.connectMovable(moved, claim(moved), 0, "guest"));
     VolumeConnection unlinked =
         written(deaf.host.connectMapping(create("unlinked"), true, link("first"), "guest"));
@@ -244,7 +244,7 @@ class IdleVolumeTest extends VolumeClusterFixture {
 
   @Test
   void discardsOfUnwrittenSpaceCommitNothing(@TempDir Path dir) throws Exception {
-    VolumeName name = VolumeName.parse("huge");
+    VolumeRef name = VolumeRef.parse("huge");
     volumes.create(name, 64L << 40, "");
     Gateway gateway = new Gateway();
     UnixDomainSocketAddress socket = UnixDomainSocketAddress.of(dir.resolve("s"));

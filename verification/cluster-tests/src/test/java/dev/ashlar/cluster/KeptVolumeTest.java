@@ -16,12 +16,12 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.volume.KeptVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.base.LogBase;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.files.BaseNotice;
 import dev.ashlar.volume.files.LogHead;
+import dev.ashlar.volume.lifecycle.KeptVolume;
+import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.log.LogBase;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -151,7 +151,7 @@ class KeptVolumeTest extends StoreFixture {
     var _ = createFilled("routine", 1);
     volumes.snapshot(name("routine@s1"));
     absorbAll();
-    VolumeName mistake = volumes.rollbackWithSafety(name("routine@s1")).orElseThrow();
+    VolumeRef mistake = volumes.rollbackWithSafety(name("routine@s1")).orElseThrow();
     for (int i = 0; i < 11; i++) {
       var _ = volumes.rollbackWithSafety(name("routine@s1"));
     }
@@ -189,8 +189,8 @@ class KeptVolumeTest extends StoreFixture {
     ashlar("volume rm managed --with-snapshots --discard --manager two");
   }
 
-  private static Volumes volumesOf(InterceptedClient client) {
-    return new Volumes(client.files(), RealWorld.INSTANCE, "late", Duration.ofSeconds(30));
+  private static VolumeService volumesOf(InterceptedClient client) {
+    return new VolumeService(client.files(), RealWorld.INSTANCE, "late", Duration.ofSeconds(30));
   }
 
   @ParameterizedTest
@@ -241,7 +241,8 @@ class KeptVolumeTest extends StoreFixture {
     }
   }
 
-  private static void run(Volumes late, String command, String volume) throws AshlarException {
+  private static void run(VolumeService late, String command, String volume)
+      throws AshlarException {
     switch (command) {
       case "discard" -> late.removeWithSnapshots(name(volume));
       case "keep" -> late.kept().remove(name(volume), late.identity(name(volume)), true);

@@ -22,10 +22,10 @@ import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -47,7 +47,7 @@ class LockedSnapshotTest {
   @TempDir static Path dir;
   private static InProcessCluster cluster;
   private static AshlarFileSystem fs;
-  private static Volumes volumes;
+  private static VolumeService volumes;
 
   @BeforeAll
   static void start() throws IOException {
@@ -65,16 +65,16 @@ class LockedSnapshotTest {
     cluster.close();
   }
 
-  private static Volumes volumes(AshlarFileSystem client) {
-    return new Volumes(client, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
+  private static VolumeService volumes(AshlarFileSystem client) {
+    return new VolumeService(client, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
   }
 
   private static AshlarException fails(Executable call) {
     return assertThrows(AshlarException.class, call);
   }
 
-  private static VolumeName createVolume(String name) throws IOException {
-    VolumeName volume = new VolumeName(name, "");
+  private static VolumeRef createVolume(String name) throws IOException {
+    VolumeRef volume = new VolumeRef(name, "");
     volumes.create(
         volume,
         "",
@@ -85,7 +85,7 @@ class LockedSnapshotTest {
     return volume;
   }
 
-  private static void assertContent(VolumeName name) throws IOException {
+  private static void assertContent(VolumeRef name) throws IOException {
     try (AttachedVolume volume =
         volumes.attachReadOnly(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       ByteBuffer read = ByteBuffer.allocate(CONTENT.length);
@@ -120,12 +120,12 @@ class LockedSnapshotTest {
 
   @Test
   void lockedVolumeSnapshotOutlivesItsVolume() throws Throwable {
-    VolumeName volume = createVolume("db");
-    VolumeName snapshot = new VolumeName("db", "s");
+    VolumeRef volume = createVolume("db");
+    VolumeRef snapshot = new VolumeRef("db", "s");
     volumes.snapshot(snapshot, MONTH);
     assertTrue(Snapshots.isProtected(fails(() -> volumes.remove(snapshot))));
     assertTrue(
-        Snapshots.isProtected(fails(() -> volumes.rename(volume, new VolumeName("new", "")))));
+        Snapshots.isProtected(fails(() -> volumes.rename(volume, new VolumeRef("new", "")))));
     assertContent(volume);
 
     long directory = fs.resolve("/.volumes").attr().inode();
@@ -144,14 +144,14 @@ class LockedSnapshotTest {
       volumes.rollback(snapshot);
       assertContent(volume);
     }
-    volumes.cloneSnapshot(snapshot, new VolumeName("clone", ""));
-    assertContent(new VolumeName("clone", ""));
+    volumes.cloneSnapshot(snapshot, new VolumeRef("clone", ""));
+    assertContent(new VolumeRef("clone", ""));
   }
 
   @Test
   void limitedCredentialsHaveAShorterMaxLockAndARefusalLeavesNoSnapshot() throws Exception {
-    VolumeName volume = createVolume("tenant");
-    VolumeName snapshot = new VolumeName("tenant", "s");
+    VolumeRef volume = createVolume("tenant");
+    VolumeRef snapshot = new VolumeRef("tenant", "s");
     PeerIdentity limited = PeerIdentity.of("tenant", IdentityRole.CLIENT).withVolume("tenant");
     try (AshlarFileSystem tenant = cluster.connect(cluster.issue(limited));
         AshlarFileSystem user = cluster.connect(cluster.issue(limited.withUser(7, 7)))) {
@@ -169,23 +169,22 @@ class LockedSnapshotTest {
 
   @Test
   void limitedCredentialsLockABoundedAmountOfAVolume() throws Exception {
-    VolumeName volume = createVolume("churn");
+    VolumeRef volume = createVolume("churn");
     PeerIdentity limited = PeerIdentity.of("churn", IdentityRole.CLIENT).withVolume("churn");
     try (AshlarFileSystem tenant = cluster.connect(cluster.issue(limited))) {
-      volumes.snapshot(new VolumeName("churn", "empty"));
+      volumes.snapshot(new VolumeRef("churn", "empty"));
       for (int i = 0; i < 3; i++) {
-        volumes.rollback(
-            new VolumeName("churn", "empty")); // each snapshot alone is below the bound
+        volumes.rollback(new VolumeRef("churn", "empty")); // each snapshot alone is below the bound
         try (AttachedVolume device =
             volumes.attach(volume, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
           device.write(0, ByteBuffer.wrap(FixtureFiles.bytes(i, 1 << 20)));
           device.flush();
         }
         for (int same = 0; i < 2 && same < 3; same++) {
-          volumes(tenant).snapshot(new VolumeName("churn", i + "-" + same), MONTH);
+          volumes(tenant).snapshot(new VolumeRef("churn", i + "-" + same), MONTH);
         }
       }
-      VolumeName last = new VolumeName("churn", "last");
+      VolumeRef last = new VolumeRef("churn", "last");
       assertTrue(
           fails(() -> volumes(tenant).snapshot(last, MONTH))
               .getMessage()
@@ -196,15 +195,15 @@ class LockedSnapshotTest {
 
   @Test
   void readerHoldsASnapshotUntilItDisconnects() throws Exception {
-    VolumeName volume = createVolume("sent");
-    VolumeName snapshot = new VolumeName("sent", "s");
+    VolumeRef volume = createVolume("sent");
+    VolumeRef snapshot = new VolumeRef("sent", "s");
     volumes.snapshot(snapshot);
     long directory = fs.resolve("/.volumes").attr().inode();
     fs.snapshots().create(directory, "all");
     try (AshlarFileSystem reader =
         cluster.connect(
             cluster.issue(PeerIdentity.of("reader", IdentityRole.CLIENT).withReadOnly(true)))) {
-      try (var _ = volumes(reader).holdWhileOpen(new VolumeName("sent", "all"))) {
+      try (var _ = volumes(reader).holdWhileOpen(new VolumeRef("sent", "all"))) {
         assertEquals(
             ErrorReason.SNAPSHOT_HELD,
             fails(() -> fs.snapshots().delete(directory, "all")).reason());
@@ -282,8 +281,8 @@ class LockedSnapshotTest {
           AshlarFileSystem tenant =
               small.connect(
                   small.issue(PeerIdentity.of("vm", IdentityRole.CLIENT).withVolume("vm")))) {
-        volumes(admin).create(new VolumeName("vm", ""), "", _ -> 1 << 20);
-        volumes(tenant).snapshot(new VolumeName("vm", "early"), MONTH);
+        volumes(admin).create(new VolumeRef("vm", ""), "", _ -> 1 << 20);
+        volumes(tenant).snapshot(new VolumeRef("vm", "early"), MONTH);
         byte[] filler = FixtureFiles.bytes(1, 4 << 20);
         long usable = admin.statfs().usableFreeBytes();
         for (long used = 0; used < usable * 0.82; used += filler.length) {
@@ -292,7 +291,7 @@ class LockedSnapshotTest {
         InProcessCluster.await(
             "the use to be reported",
             () -> admin.statfs().usableFreeBytes() < admin.statfs().usableBytes() / 5);
-        VolumeName late = new VolumeName("vm", "late");
+        VolumeRef late = new VolumeRef("vm", "late");
         assertEquals(
             ErrorCode.TOO_LARGE, fails(() -> volumes(tenant).snapshot(late, MONTH)).code());
         volumes(admin).snapshot(late, MONTH);
@@ -323,7 +322,7 @@ class LockedSnapshotTest {
   @Test
   void historyNamesWhoRemovedAVolumeSnapshot() throws Exception {
     createVolume("audited");
-    VolumeName snapshot = new VolumeName("audited", "s");
+    VolumeRef snapshot = new VolumeRef("audited", "s");
     volumes.snapshot(snapshot);
     try (AshlarFileSystem owner =
         cluster.connect(
@@ -348,7 +347,7 @@ class LockedSnapshotTest {
     createVolume("hidden");
     long directory = fs.resolve("/.volumes").attr().inode();
     fs.snapshots().create(directory, "safe");
-    volumes.snapshot(new VolumeName("hidden", "safe"));
+    volumes.snapshot(new VolumeRef("hidden", "safe"));
     String admin = " --credentials " + fs.credentials().directory();
     cluster.run(("volume clone hidden@safe before-the-lock" + admin).split(" ", -1)).mustSucceed();
     fs.snapshots().lock(directory, "safe", Duration.ofHours(1));

@@ -38,11 +38,11 @@ import dev.ashlar.replication.Change;
 import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replicator;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.VolumeReplica;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.replica.VolumeReplica;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -75,7 +75,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 class LostMastersTest {
   private static final int BLOCK = 4096;
-  private static final VolumeName VOLUME = new VolumeName("disk", "");
+  private static final VolumeRef VOLUME = new VolumeRef("disk", "");
 
   @TempDir Path dir;
 
@@ -350,8 +350,8 @@ class LostMastersTest {
     }
   }
 
-  private static Volumes volumes(AshlarFileSystem fs) {
-    return new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(10));
+  private static VolumeService volumes(AshlarFileSystem fs) {
+    return new VolumeService(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(10));
   }
 
   private static void write(AttachedVolume device, int block, int seed) throws AshlarException {
@@ -444,7 +444,8 @@ class LostMastersTest {
   @Test
   void volumeThatLosesNothingWaitsForTheRecoveryAndGoesOn() throws Exception {
     try (AshlarFileSystem fs = start(1, false)) {
-      Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofMinutes(2));
+      VolumeService volumes =
+          new VolumeService(fs, RealWorld.INSTANCE, "the test", Duration.ofMinutes(2));
       volumes.create(VOLUME, 1 << 20, "");
       try (AttachedVolume device =
           volumes.attach(VOLUME, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {

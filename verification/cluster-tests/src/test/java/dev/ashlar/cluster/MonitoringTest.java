@@ -22,8 +22,8 @@ import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.testing.SourceTree;
 import dev.ashlar.torture.Await;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -86,8 +86,8 @@ class MonitoringTest {
       for (int i = 100; i < 205; i++) {
         fs.mknod(many, "f" + i, 0644, "");
       }
-      new Volumes(fs, RealWorld.INSTANCE, "test", LIMIT)
-          .create(VolumeName.parse("db"), 64 << 20, "");
+      new VolumeService(fs, RealWorld.INSTANCE, "test", LIMIT)
+          .create(VolumeRef.parse("db"), 64 << 20, "");
       long project = fs.mkdirs("/projects/" + MARKUP, 0755).inode();
       fs.mknod(project, "report", 0644, "");
       fs.quotas().set(project, 1 << 20, 10);

@@ -8,10 +8,10 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
-import dev.ashlar.volume.VolumeConnection;
-import dev.ashlar.volume.VolumeHost;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.VolumeConnection;
+import dev.ashlar.volume.hosting.VolumeHost;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
@@ -25,11 +25,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The hand-over between the gateways of movable mappings. */
 @Tag("extended")
 class MovableVolumeTest extends VolumeClusterFixture {
-  private VolumeName name;
+  private VolumeRef name;
 
   @BeforeEach
   void createVolume() throws IOException {
-    name = VolumeName.parse("disk" + volumes.names().size());
+    name = VolumeRef.parse("disk" + volumes.names().size());
     volumes.create(name, 1 << 20, "");
   }
 
@@ -48,7 +48,8 @@ class MovableVolumeTest extends VolumeClusterFixture {
                             && arguments[0].toString().startsWith("volume-watch")
                         ? null
                         : method.invoke(RealWorld.INSTANCE, arguments));
-    Volumes gateway = new Volumes(own(cluster.connect()), world, "test", Duration.ofSeconds(30));
+    VolumeService gateway =
+        new VolumeService(own(cluster.connect()), world, "test", Duration.ofSeconds(30));
     return own(
         new VolumeHost(gateway, 32 << 20, true).connectMovable(name, claim(name), 0, "guest"));
   }

@@ -18,10 +18,10 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -46,8 +46,9 @@ class OverwriteWithoutHostTest {
   void filesAreReplacedAndAVolumeAndAFileAreOverwrittenInPlace() throws Exception {
     try (InProcessCluster cluster = startSmall(dir, 4, 400);
         AshlarFileSystem fs = cluster.connect()) {
-      Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1));
-      VolumeName name = new VolumeName("disk", "");
+      VolumeService volumes =
+          new VolumeService(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1));
+      VolumeRef name = new VolumeRef("disk", "");
       volumes.create(name, IMAGE_BYTES, "");
       byte[] image = FixtureFiles.bytes(-1, IMAGE_BYTES);
       long inode = FixtureFiles.put(fs, "image", image, "").inode();

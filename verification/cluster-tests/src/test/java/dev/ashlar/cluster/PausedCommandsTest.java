@@ -16,9 +16,9 @@ import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.internal.DirectoryRecall;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.attachment.Attachments;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.Attachments;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -137,7 +137,7 @@ class PausedCommandsTest extends SyncFixture {
 
   @Test
   void forcedDetachLeavesTheAttachmentOfANewVolumeOfTheSameName() throws IOException {
-    VolumeName name = new VolumeName("paused", "");
+    VolumeRef name = new VolumeRef("paused", "");
     run("volume create paused 1m");
     Attachments other = attachments(fs, name);
     try (var client = new InterceptedClient(ClientConfig.of(cluster.address()))) {
@@ -156,8 +156,10 @@ class PausedCommandsTest extends SyncFixture {
     assertTrue(other.of("node").isEmpty());
   }
 
-  private static Attachments attachments(AshlarFileSystem files, VolumeName name) {
+  private static Attachments attachments(AshlarFileSystem files, VolumeRef name) {
     return new Attachments(
-        files, new Volumes(files, RealWorld.INSTANCE, "test", Duration.ofSeconds(30), ""), name);
+        files,
+        new VolumeService(files, RealWorld.INSTANCE, "test", Duration.ofSeconds(30), ""),
+        name);
   }
 }

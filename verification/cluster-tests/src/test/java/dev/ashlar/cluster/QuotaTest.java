@@ -28,8 +28,8 @@ import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replicator;
 import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.Trees;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -189,8 +189,8 @@ class QuotaTest {
     }
   }
 
-  private static Volumes volumes(AshlarFileSystem as) {
-    return new Volumes(as, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
+  private static VolumeService volumes(AshlarFileSystem as) {
+    return new VolumeService(as, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
   }
 
   private static Credentials limitedTo(String volume) throws IOException {
@@ -198,8 +198,8 @@ class QuotaTest {
   }
 
   /** Creates a volume of 2 MiB, and returns its snapshot of 1 MiB. */
-  private static VolumeName grownVolume(Volumes volumes, String name) throws IOException {
-    VolumeName old = new VolumeName(name, "old");
+  private static VolumeRef grownVolume(VolumeService volumes, String name) throws IOException {
+    VolumeRef old = new VolumeRef(name, "old");
     volumes.create(old.withoutSnapshot(), MIB, "");
     volumes.snapshot(old);
     volumes.resize(old.withoutSnapshot(), 2 * MIB, false);
@@ -209,11 +209,11 @@ class QuotaTest {
   @Test
   void volumeRestoreWorksWithVolumeCredentialsUnderAnExceededQuota() throws IOException {
     try (AshlarFileSystem limited = cluster.connect(limitedTo("db"))) {
-      Volumes volumes = volumes(limited);
-      VolumeName old = grownVolume(volumes, "db");
+      VolumeService volumes = volumes(limited);
+      VolumeRef old = grownVolume(volumes, "db");
       fs.quotas().set(Attr.ROOT, 1, 1);
       assertQuotaExceeded(() -> mkdirs("/more"));
-      VolumeName safety = volumes.restore(old).orElseThrow();
+      VolumeRef safety = volumes.restore(old).orElseThrow();
       assertEquals(2 * MIB, volumes.info(safety).sizeBytes());
       assertEquals(MIB, volumes.info(old.withoutSnapshot()).sizeBytes());
     } finally {
@@ -225,12 +225,12 @@ class QuotaTest {
   void failedVolumeRestoreNamesItsSafetySnapshot() throws IOException {
     try (InterceptedClient client =
         new InterceptedClient(ClientConfig.of(cluster.address()), limitedTo("vm"))) {
-      Volumes volumes = volumes(client.files());
-      VolumeName old = grownVolume(volumes, "vm");
+      VolumeService volumes = volumes(client.files());
+      VolumeRef old = grownVolume(volumes, "vm");
       client.once(
           Command.Rename.class, (_, _) -> InterceptedClient.failure(ErrorCode.NO_SPACE, "planted"));
       AshlarException e = assertThrows(AshlarException.class, () -> volumes.restore(old));
-      VolumeName safety =
+      VolumeRef safety =
           volumes.names().stream()
               .filter(name -> name.snapshot().startsWith(Restorer.SAFETY_PREFIX))
               .findAny()

@@ -7,7 +7,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.torture.Await;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -62,8 +62,8 @@ final class ReleasedSite implements AutoCloseable {
     processes.clear();
   }
 
-  Volumes volumes() {
-    return new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
+  VolumeService volumes() {
+    return new VolumeService(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
   }
 
   String[] arguments(String line) {

@@ -22,10 +22,10 @@ import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.internal.JobSettings;
 import dev.ashlar.replication.internal.ReplicationJob;
 import dev.ashlar.testing.Seed;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.VolumeReplica;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.replica.VolumeReplica;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -72,7 +72,7 @@ class ReplicationJobTest {
     static Data create(boolean volume) throws IOException {
       Data data = new Data(first, volume, (volume ? "n" : "/n") + ++names);
       if (volume) {
-        first.volumes.create(VolumeName.parse(data.name), 1 << 20, "");
+        first.volumes.create(VolumeRef.parse(data.name), 1 << 20, "");
       } else {
         first.fs.mkdirs(data.name, 0755);
       }
@@ -86,7 +86,7 @@ class ReplicationJobTest {
 
     Replica replica() {
       return volume
-          ? new VolumeReplica(site.volumes, new VolumeName(name, ""), _ -> {})
+          ? new VolumeReplica(site.volumes, new VolumeRef(name, ""), _ -> {})
           : new DirectoryReplica(site.fs, RealWorld.INSTANCE, name, _ -> {});
     }
 
@@ -110,7 +110,7 @@ class ReplicationJobTest {
       ByteBuffer bytes = ByteBuffer.wrap(FixtureFiles.bytes(seed, BYTES));
       if (volume) {
         try (AttachedVolume device =
-            site.volumes.attach(VolumeName.parse(name), () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
+            site.volumes.attach(VolumeRef.parse(name), () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
           device.write(0, bytes);
         }
       } else {
@@ -135,7 +135,7 @@ class ReplicationJobTest {
       if (volume) {
         try (AttachedVolume device =
             site.volumes.attachReadOnly(
-                new VolumeName(name, snapshot), () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
+                new VolumeRef(name, snapshot), () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
           device.read(0, bytes);
         }
       } else {

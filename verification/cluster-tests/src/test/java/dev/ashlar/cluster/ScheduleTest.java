@@ -15,8 +15,8 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
@@ -41,7 +41,7 @@ class ScheduleTest {
   @TempDir static Path dir;
   private static InProcessCluster cluster;
   private static AshlarFileSystem fs;
-  private static Volumes volumes;
+  private static VolumeService volumes;
   private ScheduledSnapshots job;
   private long wallMs;
 
@@ -50,7 +50,7 @@ class ScheduleTest {
     cluster = new InProcessCluster(dir, 1, 3);
     cluster.start();
     fs = cluster.connect();
-    volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
+    volumes = new VolumeService(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
   }
 
   @AfterAll
@@ -170,7 +170,7 @@ class ScheduleTest {
   @Test
   void lockedSnapshotsAreKeptBeyondTheKeepCount() throws IOException {
     long directory = fs.mkdirs("/locked", 0755).inode();
-    VolumeName volume = new VolumeName("locked", "");
+    VolumeRef volume = new VolumeRef("locked", "");
     volumes.create(volume, 1 << 20, "");
     ashlar("snapshot schedule /locked --every 1h --keep 1 --lock 1d");
     ashlar("volume schedule locked --every 1h --keep 1 --lock 1d");
@@ -203,12 +203,12 @@ class ScheduleTest {
 
   @Test
   void scheduleStaysWithItsVolumeAndNotWithTheName() throws IOException {
-    VolumeName volume = new VolumeName("second", "");
-    VolumeName snapshot = new VolumeName("second", "s");
-    volumes.create(new VolumeName("first", ""), 1 << 20, "");
+    VolumeRef volume = new VolumeRef("second", "");
+    VolumeRef snapshot = new VolumeRef("second", "s");
+    volumes.create(new VolumeRef("first", ""), 1 << 20, "");
     long directory = fs.resolve("/.volumes").attr().inode();
     fs.snapshots().configure(new ConfigureSchedule(directory, "first", HOUR_MS, 1, "7d", 0));
-    volumes.rename(new VolumeName("first", ""), new VolumeName("between", ""));
+    volumes.rename(new VolumeRef("first", ""), new VolumeRef("between", ""));
     // Renames the volume the way version 0.4.0 does.
     fs.rename(directory, "between", directory, "second", true, false);
     fs.snapshots().schedule(new TreeCommand.SetSchedule(directory, "second", HOUR_MS, 8));

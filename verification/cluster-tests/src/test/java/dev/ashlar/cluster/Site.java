@@ -8,7 +8,7 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -19,7 +19,7 @@ import java.util.function.Consumer;
 final class Site implements AutoCloseable {
   final InProcessCluster cluster;
   final AshlarFileSystem fs;
-  final Volumes volumes;
+  final VolumeService volumes;
   final Path credentials;
   private final Path adminCredentials;
   private final Path jobCredentials;
@@ -37,7 +37,7 @@ final class Site implements AutoCloseable {
     adminCredentials = cluster.issueDirectory(PeerIdentity.of("operator", IdentityRole.ADMIN));
     jobCredentials = cluster.issueDirectory(PeerIdentity.of("site", IdentityRole.REPLICATION));
     fs = cluster.connect(Credentials.load(credentials));
-    volumes = new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
+    volumes = new VolumeService(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
   }
 
   /** The options that make this site the target of {@code replicate}. */

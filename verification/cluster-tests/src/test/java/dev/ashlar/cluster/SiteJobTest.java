@@ -12,7 +12,7 @@ import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeCommand;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.catalog.VolumeRef;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -33,7 +33,7 @@ class SiteJobTest extends SiteJobs {
     assertReadOnly(first);
     writeAll(second, 3);
     String added = job + "-new";
-    second.volumes.create(VolumeName.parse(added), 1 << 20, "");
+    second.volumes.create(VolumeRef.parse(added), 1 << 20, "");
     write(second, added, 3);
     replicate("--back");
     assertEquals(List.of(3, 3, 3), readAll(first));
@@ -66,7 +66,7 @@ class SiteJobTest extends SiteJobs {
     awaitHealth(first, "SOURCE_DEMOTED");
     replicate("--back");
     assertEquals(List.of(3, 1, 1), readAll(first));
-    VolumeName kept = first.volumes.names(other + "@before-restore-").getFirst();
+    VolumeRef kept = first.volumes.names(other + "@before-restore-").getFirst();
     assertEquals(4, read(first, kept.toString()));
     writeAll(first, 5);
     replicate("");
@@ -80,7 +80,7 @@ class SiteJobTest extends SiteJobs {
     first.run("volume clone " + disk + "@gold " + clone);
     assertTrue(replicate("").contains("(0 B of data"));
     assertEquals(1, read(second, clone));
-    List<VolumeName> before = second.volumes.names(job + "-");
+    List<VolumeRef> before = second.volumes.names(job + "-");
     var _ = dyingAt(0).round(false, false);
     assertEquals(before, second.volumes.names(job + "-"));
 
@@ -88,7 +88,7 @@ class SiteJobTest extends SiteJobs {
     assertTrue(replicate("").contains(other + " has left the job"));
     assertEquals(1, read(second, other));
     assertTrue(second.refused("volume rm " + other).contains("read-only copy"));
-    first.volumes.create(VolumeName.parse(other), 1 << 20, "");
+    first.volumes.create(VolumeRef.parse(other), 1 << 20, "");
     write(first, other, 2);
     replicate("");
     assertEquals(2, read(second, other));
@@ -123,10 +123,10 @@ class SiteJobTest extends SiteJobs {
     first.run("volume rm " + other);
     replicate("");
     backdateDeparture(Duration.ofDays(30));
-    VolumeName copy = VolumeName.parse(other);
+    VolumeRef copy = VolumeRef.parse(other);
     second.volumes.removeCopy(copy); // as far as a job gets before it gives up the role
     assertFalse(second.volumes.names(other).contains(copy));
-    VolumeName round = second.volumes.names(other + "@").getLast();
+    VolumeRef round = second.volumes.names(other + "@").getLast();
     for (String holder : second.volumes.protections().get(round).holders()) {
       assertTrue(second.volumes.release(round, holder));
     }
@@ -138,7 +138,7 @@ class SiteJobTest extends SiteJobs {
   @Tag("slow")
   void copyWithALongNameFromAnIncompleteRoundLeavesTheJob() throws IOException {
     String name = job + "-0" + "n".repeat(90);
-    first.volumes.create(VolumeName.parse(name), 1 << 20, "");
+    first.volumes.create(VolumeRef.parse(name), 1 << 20, "");
     write(first, name, 2);
     write(first, disk, 2);
     assertThrows(CancellationException.class, () -> dyingAt(2).round(false, true));
@@ -235,10 +235,10 @@ class SiteJobTest extends SiteJobs {
     }
     assertEquals(List.of(2, 2, 2), readAll(second));
     // The first is what a drill of the job JOB.eu would make.
-    List<VolumeName> foreign =
+    List<VolumeRef> foreign =
         List.of(
-            VolumeName.parse("drill-" + job + ".eu." + disk),
-            VolumeName.parse("drill-" + job + ".own"));
+            VolumeRef.parse("drill-" + job + ".eu." + disk),
+            VolumeRef.parse("drill-" + job + ".own"));
     second.volumes.cloneSnapshot(
         second.volumes.names(disk + "@replica-").getLast(), foreign.getFirst());
     second.volumes.create(foreign.getLast(), 1 << 20, "");

@@ -12,8 +12,8 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.replication.Change;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -64,7 +64,7 @@ abstract class SiteJobs {
     other = job + "-b";
     first.fs.mkdirs(files, 0755);
     for (String volume : List.of(disk, other)) {
-      first.volumes.create(VolumeName.parse(volume), 1 << 20, "");
+      first.volumes.create(VolumeRef.parse(volume), 1 << 20, "");
     }
     writeAll(first, 1);
     replicate(files + " --prefix " + job + "-");
@@ -86,7 +86,7 @@ abstract class SiteJobs {
         writer.commit();
       }
     } else {
-      try (AttachedVolume volume = site.volumes.attach(VolumeName.parse(name), () -> 8 << 20)) {
+      try (AttachedVolume volume = site.volumes.attach(VolumeRef.parse(name), () -> 8 << 20)) {
         volume.write(0, bytes);
         volume.flush();
       }
@@ -101,7 +101,7 @@ abstract class SiteJobs {
       }
     } else {
       try (AttachedVolume volume =
-          site.volumes.attachReadOnly(VolumeName.parse(name), () -> 8 << 20)) {
+          site.volumes.attachReadOnly(VolumeRef.parse(name), () -> 8 << 20)) {
         volume.read(0, bytes);
       }
     }

@@ -23,9 +23,9 @@ import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Restorer;
 import dev.ashlar.testing.Seed;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.VolumeReplica;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.replica.VolumeReplica;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -48,7 +48,7 @@ class SiteMishapTest extends SiteJobs {
   void siteThatHasSentNoRoundIsDemotedWithItsNewVolumes() throws IOException {
     replicate("--switch");
     String added = job + "-new";
-    second.volumes.create(VolumeName.parse(added), 1 << 20, "");
+    second.volumes.create(VolumeRef.parse(added), 1 << 20, "");
     write(second, added, 2);
     first.administer("replication promote " + job);
     assertTrue(first.refused(command("")).contains("has taken over"));
@@ -77,7 +77,7 @@ class SiteMishapTest extends SiteJobs {
     Path tenant =
         second.cluster.issueDirectory(
             PeerIdentity.of("tenant", IdentityRole.CLIENT).withVolume(disk));
-    VolumeName round = second.volumes.names(disk + "@").getFirst();
+    VolumeRef round = second.volumes.names(disk + "@").getFirst();
     assertTrue(
         second
             .refused("volume release " + round + " replication-copy --credentials " + tenant)
@@ -90,11 +90,11 @@ class SiteMishapTest extends SiteJobs {
     String taken = job + "-0taken";
     String large = job + "-0large";
     for (Site site : List.of(first, second)) {
-      site.volumes.create(VolumeName.parse(taken), 1 << 20, "");
+      site.volumes.create(VolumeRef.parse(taken), 1 << 20, "");
       write(site, taken, site == first ? 2 : 3);
     }
-    first.volumes.create(VolumeName.parse(large), 1 << 30, "");
-    try (AttachedVolume volume = first.volumes.attach(VolumeName.parse(large), () -> 32 << 20)) {
+    first.volumes.create(VolumeRef.parse(large), 1 << 30, "");
+    try (AttachedVolume volume = first.volumes.attach(VolumeRef.parse(large), () -> 32 << 20)) {
       for (int i = 0; i < 160; i++) {
         volume.write((long) i << 20, ByteBuffer.allocate(1 << 20).putInt(0, 7).putInt(4, i));
       }
@@ -148,7 +148,7 @@ class SiteMishapTest extends SiteJobs {
 
   @Test
   void nameThatTheCopyUsesIsRefusedBeforeAnythingIsSent() throws IOException {
-    VolumeName taken = VolumeName.parse(job + "-taken");
+    VolumeRef taken = VolumeRef.parse(job + "-taken");
     first.volumes.create(taken, 1 << 20, "");
     second.volumes.create(taken, 1 << 20, "");
     writeAll(first, 2);
@@ -166,7 +166,7 @@ class SiteMishapTest extends SiteJobs {
   @Test
   void volumesThatAreRemovedDuringARoundDoNotStopIt() throws IOException {
     String sending = job + "-aa";
-    first.volumes.create(VolumeName.parse(sending), 1 << 20, "");
+    first.volumes.create(VolumeRef.parse(sending), 1 << 20, "");
     write(first, sending, 2);
     writeAll(first, 2);
     SiteJob done =
@@ -186,7 +186,7 @@ class SiteMishapTest extends SiteJobs {
   void roundDoesNotCompleteWithoutAVolumeThatIsRenamedDuringIt() throws IOException {
     String renamed = job + "-c";
     write(first, job + "-a", 2);
-    first.volumes.create(VolumeName.parse(job + "-aa"), 1 << 20, "");
+    first.volumes.create(VolumeRef.parse(job + "-aa"), 1 << 20, "");
     write(first, job + "-aa", 2);
     write(first, other, 2);
     SiteReplication round =
@@ -211,14 +211,14 @@ class SiteMishapTest extends SiteJobs {
     String reused = job + "-0";
     String gone = job + "-1";
     for (String name : List.of(reused, gone)) {
-      first.volumes.create(VolumeName.parse(name), 1 << 20, "");
+      first.volumes.create(VolumeRef.parse(name), 1 << 20, "");
       write(first, name, 2);
     }
     writeAll(first, 2);
     assertThrows(CancellationException.class, () -> dyingAt(3).round(false, true));
     first.run("volume rm " + reused);
     first.run("volume rm " + gone);
-    first.volumes.create(VolumeName.parse(reused), 1 << 20, "");
+    first.volumes.create(VolumeRef.parse(reused), 1 << 20, "");
     write(first, reused, 3);
     assertTrue(replicate("").contains(gone + " has left the job"));
     assertEquals(3, read(second, reused));
@@ -228,7 +228,7 @@ class SiteMishapTest extends SiteJobs {
   void retryOfARoundSendsOnlyTheVolumesThatHaveChangedAgain() throws IOException {
     writeAll(first, 2);
     assertThrows(CancellationException.class, () -> dyingAt(3).round(false, false));
-    List<VolumeName> before = second.volumes.names(disk + "@");
+    List<VolumeRef> before = second.volumes.names(disk + "@");
     write(first, other, 3);
     var _ = dyingAt(0).round(false, false);
     assertEquals(before, second.volumes.names(disk + "@"));
@@ -245,7 +245,7 @@ class SiteMishapTest extends SiteJobs {
 
   @Test
   void statusNamesWhatHasNotBeenSent() throws IOException {
-    first.volumes.create(VolumeName.parse(job + "-new"), 1 << 20, "");
+    first.volumes.create(VolumeRef.parse(job + "-new"), 1 << 20, "");
     String status = first.run("replication status " + job).text();
     assertTrue(status.matches("(?s).*" + job + "-new +source .* has not been sent yet.*"), status);
     assertTrue(first.run("replication list").text().contains("1 not sent yet"));
@@ -265,10 +265,10 @@ class SiteMishapTest extends SiteJobs {
   void settingsStayWithTheJobAndAnotherScopeNeedsAnotherName() throws IOException {
     replicate("--lock 1h");
     String added = job + "-new";
-    first.volumes.create(VolumeName.parse(added), 1 << 20, "");
+    first.volumes.create(VolumeRef.parse(added), 1 << 20, "");
     replicate("");
     assertTrue(
-        second.volumes.protections(VolumeName.parse(added)).values().stream()
+        second.volumes.protections(VolumeRef.parse(added)).values().stream()
             .anyMatch(each -> each.lockedUntilMs() > 0));
     second.fs.mkdirs("/own", 0755);
     assertTrue(
@@ -392,7 +392,7 @@ class SiteMishapTest extends SiteJobs {
     Replica replica =
         directory
             ? new DirectoryReplica(site.fs, RealWorld.INSTANCE, name, _ -> {})
-            : new VolumeReplica(site.volumes, VolumeName.parse(name), _ -> {});
+            : new VolumeReplica(site.volumes, VolumeRef.parse(name), _ -> {});
     for (Replica.Point each : replica.snapshots()) {
       if (each.name().startsWith(Restorer.SAFETY_PREFIX)
           && read(site, name + (directory ? "/.snapshots/" : "@") + each.name()) == value) {

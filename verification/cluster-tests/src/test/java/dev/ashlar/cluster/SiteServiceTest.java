@@ -10,10 +10,10 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.replication.Change;
 import dev.ashlar.torture.Await;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.files.VolumeDirectory;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -40,7 +40,7 @@ class SiteServiceTest {
     try (AshlarFileSystem fs = first.connect()) {
       fs.mkdirs("/home", 0755);
       for (int i = 0; i < VOLUMES; i++) {
-        volumes(fs).create(VolumeName.parse("vm" + i), 4L << 40, "");
+        volumes(fs).create(VolumeRef.parse("vm" + i), 4L << 40, "");
         write(fs, "vm" + i, i);
       }
     }
@@ -56,12 +56,12 @@ class SiteServiceTest {
     }
   }
 
-  private static Volumes volumes(AshlarFileSystem fs) {
-    return new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
+  private static VolumeService volumes(AshlarFileSystem fs) {
+    return new VolumeService(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
   }
 
   private static void write(AshlarFileSystem fs, String name, int value) throws IOException {
-    try (AttachedVolume volume = volumes(fs).attach(VolumeName.parse(name), () -> 8 << 20)) {
+    try (AttachedVolume volume = volumes(fs).attach(VolumeRef.parse(name), () -> 8 << 20)) {
       volume.write(3L << 40, ByteBuffer.allocate(64 << 10).putInt(0, value));
       volume.flush();
     }
@@ -69,8 +69,7 @@ class SiteServiceTest {
 
   private static int read(AshlarFileSystem fs, String name) throws IOException {
     ByteBuffer bytes = ByteBuffer.allocate(4_096);
-    try (AttachedVolume volume =
-        volumes(fs).attachReadOnly(VolumeName.parse(name), () -> 8 << 20)) {
+    try (AttachedVolume volume = volumes(fs).attachReadOnly(VolumeRef.parse(name), () -> 8 << 20)) {
       volume.read(3L << 40, bytes);
     }
     return bytes.getInt(0);
@@ -135,7 +134,7 @@ class SiteServiceTest {
       two.awaitOutput("standing by");
       one.signal("STOP");
       write(here, "vm7", 70);
-      volumes(here).create(VolumeName.parse("added"), 4L << 40, "");
+      volumes(here).create(VolumeRef.parse("added"), 4L << 40, "");
       write(here, "added", 71);
       Await.until(
           "the second process has sent both volumes",

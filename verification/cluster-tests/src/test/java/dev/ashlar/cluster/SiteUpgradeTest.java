@@ -11,8 +11,8 @@ import dev.ashlar.http.HttpServer;
 import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.s3.S3Gateway;
 import dev.ashlar.s3.rules.StorageClasses;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -68,7 +68,7 @@ final class SiteUpgradeTest {
         });
     first.run("mkdir -p /data/d0");
     for (String volume : List.of("vm", "spare")) {
-      first.volumes().create(VolumeName.parse(volume), (long) BLOCKS * BLOCK, "");
+      first.volumes().create(VolumeRef.parse(volume), (long) BLOCKS * BLOCK, "");
     }
     change(first);
     first.released(replicate("/data /buckets --volumes --s3-keys --lock=1h"));
@@ -134,7 +134,7 @@ final class SiteUpgradeTest {
     site.run("mkdir /data/d" + changes);
     Path local = Files.write(dir.resolve("local"), FixtureFiles.bytes(changes, BLOCK));
     site.run("put " + local + " /data/d" + changes + "/file");
-    try (AttachedVolume volume = site.volumes().attach(VolumeName.parse("vm"), MEMORY)) {
+    try (AttachedVolume volume = site.volumes().attach(VolumeRef.parse("vm"), MEMORY)) {
       StoreFixture.write(volume, tags, changes, 1, changes);
     }
     withS3(
@@ -155,7 +155,7 @@ final class SiteUpgradeTest {
     assertEquals("d" + changes, site.run("ls /data").strip().replace("/", ""));
     assertArrayEquals(
         FixtureFiles.bytes(changes, BLOCK), site.attempt("cat /data/d" + changes + "/file").out());
-    try (AttachedVolume volume = site.volumes().attachReadOnly(VolumeName.parse("vm"), MEMORY)) {
+    try (AttachedVolume volume = site.volumes().attachReadOnly(VolumeRef.parse("vm"), MEMORY)) {
       StoreFixture.verify(volume, tags, "vm");
     }
     withS3(

@@ -11,9 +11,9 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.ExtentCommand;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.files.LogHead;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -131,7 +131,8 @@ class SlowStoreJobTest extends StoreFixture {
       openedLater.compareAndSet(false, request.toString().contains("overtaken@s2"));
       return forward.get();
     });
-    Volumes slow = new Volumes(reader.files(), RealWorld.INSTANCE, "slow", Duration.ofSeconds(30));
+    VolumeService slow =
+        new VolumeService(reader.files(), RealWorld.INSTANCE, "slow", Duration.ofSeconds(30));
 
     assertEquals(differences(before, tags), changes(slow, "overtaken@s1", "overtaken@s2"));
     assertTrue(isStub("overtaken@s2"));

@@ -8,9 +8,9 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.s3.S3Gateway;
 import dev.ashlar.s3.rules.StorageClasses;
 import dev.ashlar.testing.Seed;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -29,7 +29,7 @@ import software.amazon.awssdk.services.s3.S3Client;
 class SmokeTest {
   private static final int BYTES = 3 << 20;
   private static final long VOLUME_MEMORY = 32 << 20;
-  private static final VolumeName VOLUME = new VolumeName("volume", "");
+  private static final VolumeRef VOLUME = new VolumeRef("volume", "");
 
   @Test
   void fileObjectAndVolumeSurviveTwoLossesWithARebuildBetween(@TempDir Path dir)
@@ -43,7 +43,8 @@ class SmokeTest {
           S3Client s3 =
               S3GatewayTest.connect(
                   "127.0.0.1:" + gateway.port(), fs.accessKeys().create("key", List.of(), false))) {
-        Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1));
+        VolumeService volumes =
+            new VolumeService(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1));
         cluster
             .run("put", Files.write(dir.resolve("in"), content).toString(), "/file")
             .mustSucceed();

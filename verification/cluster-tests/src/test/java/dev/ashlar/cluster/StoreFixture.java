@@ -11,15 +11,15 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeDiff;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.VolumeReclaimer;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.MapComparison;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.VolumeDirectory;
+import dev.ashlar.volume.inspection.VolumeDiff;
+import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -47,8 +47,8 @@ abstract class StoreFixture extends VolumeClusterFixture {
 
   private final World world = ShiftedWorld.of(() -> System.nanoTime() + skippedNs.get());
 
-  static VolumeName name(String text) throws AshlarException {
-    return VolumeName.parse(text);
+  static VolumeRef name(String text) throws AshlarException {
+    return VolumeRef.parse(text);
   }
 
   /** Runs one round, as if some seconds had passed since the last. */
@@ -187,7 +187,7 @@ abstract class StoreFixture extends VolumeClusterFixture {
     return changes(volumes, before, after);
   }
 
-  static BitSet changes(Volumes volumes, String before, String after) throws AshlarException {
+  static BitSet changes(VolumeService volumes, String before, String after) throws AshlarException {
     BitSet blocks = new BitSet();
     try (VolumeDiff diff = volumes.diff(name(before), name(after))) {
       for (long at = 0; at < diff.size(); ) {

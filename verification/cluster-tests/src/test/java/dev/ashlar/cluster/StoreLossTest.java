@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.block.image.RawImages;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileReader;
@@ -13,12 +14,11 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.RawImages;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.engine.LenientReader;
 import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.files.BaseNotice;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import dev.ashlar.volume.log.RangeSet.Range;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -55,7 +55,7 @@ class StoreLossTest extends StoreFixture {
     fs =
         AshlarFileSystem.connect(
             ClientConfig.of(cluster.address()).withBlockTimeout(BLOCK_TIMEOUT));
-    volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
+    volumes = new VolumeService(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
   }
 
   @AfterEach

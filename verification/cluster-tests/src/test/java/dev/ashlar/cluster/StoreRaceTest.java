@@ -20,9 +20,9 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.rpc.RpcReply;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.files.BaseNotice;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -46,12 +46,13 @@ class StoreRaceTest extends StoreFixture {
   private static final long SEGMENT_BYTES = 32 << 20;
 
   private InterceptedClient slowClient;
-  private Volumes slow;
+  private VolumeService slow;
 
   @BeforeEach
   void connect() throws AshlarException {
     slowClient = own(new InterceptedClient(ClientConfig.of(cluster.address())));
-    slow = new Volumes(slowClient.files(), RealWorld.INSTANCE, "slow", Duration.ofSeconds(30));
+    slow =
+        new VolumeService(slowClient.files(), RealWorld.INSTANCE, "slow", Duration.ofSeconds(30));
   }
 
   @Override
@@ -187,7 +188,7 @@ class StoreRaceTest extends StoreFixture {
     AtomicBoolean opened = new AtomicBoolean();
     try (InterceptedClient client = new InterceptedClient(ClientConfig.of(cluster.address()));
         AttachedVolume volume =
-            new Volumes(client.files(), RealWorld.INSTANCE, "writer", Duration.ofSeconds(30))
+            new VolumeService(client.files(), RealWorld.INSTANCE, "writer", Duration.ofSeconds(30))
                 .attach(name("journaled"), MEMORY)) {
       write(volume, tags, 0, 8, 2);
       volume.flush();
@@ -232,8 +233,9 @@ class StoreRaceTest extends StoreFixture {
   void removalTriesAgainAfterAnUnrelatedChange() throws IOException {
     var _ = createWithClone("retried");
     // With a clock that stands still, a slow machine cannot end the attempts.
-    Volumes patient =
-        new Volumes(slowClient.files(), ShiftedWorld.of(() -> 0), "slow", Duration.ofSeconds(30));
+    VolumeService patient =
+        new VolumeService(
+            slowClient.files(), ShiftedWorld.of(() -> 0), "slow", Duration.ofSeconds(30));
     var _ = before("retried@.index", 2, this::changeDirectory);
     patient.removeWithSnapshots(name("retried"));
     assertEquals(List.of(), names("retried@"));
@@ -277,8 +279,8 @@ class StoreRaceTest extends StoreFixture {
       }
       return forward.get();
     });
-    Volumes reader =
-        new Volumes(
+    VolumeService reader =
+        new VolumeService(
             slowClient.files(), ShiftedWorld.of(nowNs::get), "slow", Duration.ofSeconds(30));
     AshlarException failure =
         assertThrows(AshlarException.class, () -> reader.attachReadOnly(name("restless"), MEMORY));

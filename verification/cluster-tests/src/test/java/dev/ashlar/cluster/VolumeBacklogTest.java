@@ -7,7 +7,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.health.HealthReason;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorRequest;
-import dev.ashlar.volume.VolumeReclaimer;
+import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

@@ -9,10 +9,10 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Inventory;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.VolumeReclaimer;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -48,8 +48,8 @@ class VolumeCleanerTest {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty()) {
       cluster.start();
       try (AshlarFileSystem fs = cluster.connect()) {
-        Volumes gateway = new Volumes(fs, world, "gateway", Duration.ofMinutes(1));
-        VolumeName name = new VolumeName("v", "");
+        VolumeService gateway = new VolumeService(fs, world, "gateway", Duration.ofMinutes(1));
+        VolumeRef name = new VolumeRef("v", "");
         gateway.create(name, 1 << 20, "");
         try (AttachedVolume volume = gateway.attach(name, () -> 32 << 20)) {
           cleanerHasBug = true;
@@ -81,8 +81,9 @@ class VolumeCleanerTest {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty()) {
       cluster.start();
       try (AshlarFileSystem fs = cluster.connect()) {
-        Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
-        VolumeName name = new VolumeName("v", "");
+        VolumeService volumes =
+            new VolumeService(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
+        VolumeRef name = new VolumeRef("v", "");
         byte[] ones = new byte[8 << 20];
         Arrays.fill(ones, (byte) 1);
         volumes.create(name, ones.length, "");
@@ -106,7 +107,7 @@ class VolumeCleanerTest {
           skippedNs = Duration.ofSeconds(30L * i).toNanos();
         }
         assertEquals(before, fs.getattr(inode).size());
-        Volumes gateway = new Volumes(fs, world, "gateway", Duration.ofMinutes(1));
+        VolumeService gateway = new VolumeService(fs, world, "gateway", Duration.ofMinutes(1));
         try (AttachedVolume _ = gateway.attach(name, () -> 32 << 20)) {
           skippedNs = Duration.ofSeconds(135).toNanos(); // 15 s more make the volume idle
           InProcessCluster.await("many rounds of its cleaner", () -> cleanerClockReads.get() > 200);
@@ -130,9 +131,10 @@ class VolumeCleanerTest {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty()) {
       cluster.start();
       try (AshlarFileSystem fs = cluster.connect()) {
-        Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
-        VolumeName snapshot = new VolumeName("v", "s");
-        VolumeName name = new VolumeName("v", "");
+        VolumeService volumes =
+            new VolumeService(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
+        VolumeRef snapshot = new VolumeRef("v", "s");
+        VolumeRef name = new VolumeRef("v", "");
         volumes.create(name, 64 << 20, "");
         byte[] ones = new byte[2 << 20];
         Arrays.fill(ones, (byte) 1);

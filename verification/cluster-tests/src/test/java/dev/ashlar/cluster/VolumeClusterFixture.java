@@ -4,10 +4,10 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.testing.Seed;
-import dev.ashlar.volume.VolumeConnection;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.attachment.Claim;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.VolumeConnection;
+import dev.ashlar.volume.lease.Claim;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 abstract class VolumeClusterFixture {
   InProcessCluster cluster;
   AshlarFileSystem fs;
-  Volumes volumes;
+  VolumeService volumes;
 
   private final Deque<AutoCloseable> opened = new ArrayDeque<>();
 
@@ -38,7 +38,7 @@ abstract class VolumeClusterFixture {
     configure();
     cluster.start();
     fs = cluster.connect();
-    volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
+    volumes = new VolumeService(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
   }
 
   @AfterAll
@@ -67,7 +67,7 @@ abstract class VolumeClusterFixture {
     }
   }
 
-  long claim(VolumeName name) throws AshlarException {
+  long claim(VolumeRef name) throws AshlarException {
     return Claim.issue(fs, volumes.identity(name), Seed.random()).number();
   }
 

@@ -4,8 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.testing.Seed;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -100,7 +100,7 @@ class VolumeFamilyModelTest extends StoreFixture {
       detach(volume);
       volumes.rollback(name(snapshot));
       states.put(volume, states.get(snapshot).clone());
-      for (VolumeName safety : volumes.names(volume + "@before-")) {
+      for (VolumeRef safety : volumes.names(volume + "@before-")) {
         volumes.remove(safety);
       }
     } else if (names(false).size() < 3) {

@@ -16,12 +16,12 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.torture.Await;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeConnection;
-import dev.ashlar.volume.VolumeHost;
-import dev.ashlar.volume.VolumeInfo;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeInfo;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.VolumeConnection;
+import dev.ashlar.volume.hosting.VolumeHost;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -74,17 +74,17 @@ class VolumeHandoverTest {
     fs.close();
   }
 
-  private Volumes volumes(String process) {
-    return new Volumes(fs, RealWorld.INSTANCE, process, Duration.ofMinutes(1));
+  private VolumeService volumes(String process) {
+    return new VolumeService(fs, RealWorld.INSTANCE, process, Duration.ofMinutes(1));
   }
 
   private VolumeInfo info(String volume) throws AshlarException {
-    return volumes("test").info(VolumeName.parse(volume));
+    return volumes("test").info(VolumeRef.parse(volume));
   }
 
   private VolumeConnection connect(String gateway, String volume) throws AshlarException {
     return new VolumeHost(volumes(gateway), MEMORY, true)
-        .connect(VolumeName.parse(volume), false, "client of " + gateway);
+        .connect(VolumeRef.parse(volume), false, "client of " + gateway);
   }
 
   private static void write(VolumeConnection client, long offset, byte[] bytes)
@@ -233,7 +233,7 @@ class VolumeHandoverTest {
           assertArrayEquals(new byte[] {value}, read(reader, 0, 1));
         }
       }
-      volumes("a").resize(VolumeName.parse("quiet"), 2 << 20, false);
+      volumes("a").resize(VolumeRef.parse("quiet"), 2 << 20, false);
       assertArrayEquals(new byte[1], read(reader, 1 << 20, 1));
     }
   }
@@ -414,7 +414,7 @@ class VolumeHandoverTest {
     client.type("write -P 1 0 1000", "wrote 1000");
     gateway.signal("STOP");
     AttachedVolume cleaner =
-        volumes("background cleaner").attach(VolumeName.parse("cleaned"), () -> MEMORY);
+        volumes("background cleaner").attach(VolumeRef.parse("cleaned"), () -> MEMORY);
     gateway.signal("CONT");
     client.type("write -P 1 1000 2000", "wrote 2000");
     client.type("read -P 1 0 3000", "read 3000");

@@ -2,7 +2,7 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.volume.AttachedVolume;
+import dev.ashlar.volume.attachment.AttachedVolume;
 import java.io.IOException;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;

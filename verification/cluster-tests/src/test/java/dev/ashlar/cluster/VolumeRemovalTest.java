@@ -8,8 +8,8 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,8 +25,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** Races the removal of a volume against a snapshot of it. */
 @Tag("slow")
 class VolumeRemovalTest {
-  private static final VolumeName VOLUME = new VolumeName("v", "");
-  private static final VolumeName SNAPSHOT = new VolumeName("v", "s");
+  private static final VolumeRef VOLUME = new VolumeRef("v", "");
+  private static final VolumeRef SNAPSHOT = new VolumeRef("v", "s");
 
   @Test
   void aSnapshotThatOverlapsTheRemovalIsNeverLeftWithoutItsVolume(@TempDir Path dir)
@@ -35,7 +35,8 @@ class VolumeRemovalTest {
         ExecutorService thread = Executors.newSingleThreadExecutor()) {
       cluster.start();
       try (AshlarFileSystem fs = cluster.connect()) {
-        Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
+        VolumeService volumes =
+            new VolumeService(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
         for (int round = 0; round < 60; round++) {
           volumes.create(VOLUME, 1 << 20, "");
           volumes.schedule(VOLUME, Duration.ofDays(1), 1);
@@ -46,7 +47,7 @@ class VolumeRemovalTest {
           }
           boolean taken =
               succeeds(() -> volumes.snapshot(SNAPSHOT), ErrorCode.NOT_FOUND, ErrorCode.CONFLICT);
-          List<VolumeName> expected = new ArrayList<>();
+          List<VolumeRef> expected = new ArrayList<>();
           if (!removal.get(2, TimeUnit.MINUTES) || taken) {
             expected.add(VOLUME);
           }
@@ -54,13 +55,13 @@ class VolumeRemovalTest {
             expected.add(SNAPSHOT);
           }
           assertEquals(
-              expected.stream().map(VolumeName::toString).toList(),
+              expected.stream().map(VolumeRef::toString).toList(),
               fs.readdir(fs.resolve("/.volumes").attr().inode(), "", 10).entries().stream()
                   .map(MasterReply.Entry::name)
                   .filter(name -> !name.equals("busy"))
                   .toList());
           assertEquals(expected.isEmpty(), fs.snapshots().schedules().isEmpty(), "the schedule");
-          for (VolumeName name : expected.reversed()) {
+          for (VolumeRef name : expected.reversed()) {
             volumes.remove(name);
           }
         }

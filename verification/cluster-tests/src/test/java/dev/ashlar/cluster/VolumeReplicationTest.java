@@ -17,13 +17,15 @@ import dev.ashlar.replication.StreamReader;
 import dev.ashlar.replication.StreamWriter;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeDiff;
 import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.VolumeReplica;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.MapComparison;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.inspection.VolumeDiff;
+import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.replica.VolumeReplica;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -54,21 +56,23 @@ class VolumeReplicationTest {
   @TempDir static Path clusterDir;
   private static InProcessCluster cluster;
   private static AshlarFileSystem fs;
-  private static Volumes volumes;
+  private static VolumeService volumes;
   private static int tests;
 
   private final Random random = Seed.random();
-  private final VolumeName name = new VolumeName("v" + ++tests, "");
-  private final VolumeName copyName = new VolumeName(name + "-copy", "");
+  private final VolumeRef name = new VolumeRef("v" + ++tests, "");
+  private final VolumeRef copyName = new VolumeRef(name + "-copy", "");
   private final Replica source = new VolumeReplica(volumes, name, _ -> {});
-  private final Replica copy = new VolumeReplica(volumes, copyName, _ -> {});
+  private final Replica copy =
+      new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1))
+          .replica(new VolumeName(copyName.volume(), ""), _ -> {});
 
   @BeforeAll
   static void start() throws IOException {
     cluster = new InProcessCluster(clusterDir, 1, 3);
     cluster.start();
     fs = cluster.connect();
-    volumes = new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
+    volumes = new VolumeService(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
   }
 
   @AfterAll
@@ -84,7 +88,7 @@ class VolumeReplicationTest {
   }
 
   /** Returns the blocks that were touched. */
-  private BitSet write(VolumeName volume, int count) throws IOException {
+  private BitSet write(VolumeRef volume, int count) throws IOException {
     BitSet touched = new BitSet();
     try (AttachedVolume device = volumes.attach(volume, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       for (int i = 0; i < count; i++) {
@@ -105,7 +109,7 @@ class VolumeReplicationTest {
 
   private static byte[] content(String volume) throws IOException {
     try (AttachedVolume device =
-        volumes.attachReadOnly(VolumeName.parse(volume), () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
+        volumes.attachReadOnly(VolumeRef.parse(volume), () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
       ByteBuffer all = ByteBuffer.allocate((int) device.size());
       device.read(0, all);
       return all.array();
@@ -115,7 +119,7 @@ class VolumeReplicationTest {
   /** Checks that the difference has every block whose content differs. */
   private static BitSet changedBlocks(String before, String after) throws IOException {
     BitSet changed = new BitSet();
-    try (VolumeDiff diff = volumes.diff(VolumeName.parse(before), VolumeName.parse(after))) {
+    try (VolumeDiff diff = volumes.diff(VolumeRef.parse(before), VolumeRef.parse(after))) {
       for (long at = 0; at < diff.size(); ) {
         MapComparison.Run run = diff.run(at, diff.size() - at);
         changed.set((int) (at / BLOCK), (int) ((at + run.length()) / BLOCK), run.changed());
@@ -153,11 +157,11 @@ class VolumeReplicationTest {
     changed.andNot(touched);
     assertEquals(new BitSet(), changed);
 
-    volumes.cloneSnapshot(VolumeName.parse(name + "@a"), copyName);
+    volumes.cloneSnapshot(VolumeRef.parse(name + "@a"), copyName);
     write(copyName, 5);
     assertTrue(changedBlocks(name + "@b", copyName.toString()).cardinality() <= 20);
 
-    volumes.rollback(VolumeName.parse(name + "@a"));
+    volumes.rollback(VolumeRef.parse(name + "@a"));
     write(name, 5);
     assertTrue(changedBlocks(name + "@b", name.toString()).cardinality() <= 20);
   }
@@ -166,8 +170,8 @@ class VolumeReplicationTest {
   void clonesDifferInABlockThatTheyStoreAtTheSameLogPosition() throws IOException {
     source.snapshot("a", true);
     for (int i = 1; i <= 2; i++) {
-      VolumeName clone = VolumeName.parse(name + "-" + i);
-      volumes.cloneSnapshot(VolumeName.parse(name + "@a"), clone);
+      VolumeRef clone = VolumeRef.parse(name + "-" + i);
+      volumes.cloneSnapshot(VolumeRef.parse(name + "@a"), clone);
       try (AttachedVolume device = volumes.attach(clone, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
         device.write(0, ByteBuffer.wrap(FixtureFiles.bytes(i, BLOCK)));
       }
@@ -262,7 +266,7 @@ class VolumeReplicationTest {
     Replicator job = new Replicator(RealWorld.INSTANCE, source, copy, "test", 2, _ -> {});
     Replica.Point base = job.round(false, true);
     copy.receive(source.header(base, source.snapshot("next", true)), false).close();
-    VolumeName marker = VolumeName.parse(copyName + "@receive-in-progress");
+    VolumeRef marker = VolumeRef.parse(copyName + "@receive-in-progress");
     assertTrue(volumes.names().contains(marker));
     job.end();
     assertFalse(volumes.names().contains(marker));
@@ -273,7 +277,7 @@ class VolumeReplicationTest {
     for (String volume : List.of("origin", "clone")) {
       try (InputStream in =
           getClass().getResourceAsStream("/compat/volume-" + volume + ".stream")) {
-        new VolumeReplica(volumes, VolumeName.parse("stored-" + volume), _ -> {})
+        new VolumeReplica(volumes, VolumeRef.parse("stored-" + volume), _ -> {})
             .receive(new StreamReader(in), false, _ -> {});
       }
     }
@@ -285,9 +289,9 @@ class VolumeReplicationTest {
     // The cleaners of both volumes must know what they share.
     assertArrayEquals(
         fs.getxattr(
-            volumes.identity(VolumeName.parse("stored-origin")), "system.volume.cloned-bytes"),
+            volumes.identity(VolumeRef.parse("stored-origin")), "system.volume.cloned-bytes"),
         fs.getxattr(
-            volumes.identity(VolumeName.parse("stored-clone")), "system.volume.origin-bytes"));
+            volumes.identity(VolumeRef.parse("stored-clone")), "system.volume.origin-bytes"));
     long log = fs.lookup(fs.lookup(Attr.ROOT, ".volumes").inode(), "stored-clone@monday").inode();
     fs.setxattr(
         log,
@@ -295,14 +299,14 @@ class VolumeReplicationTest {
         "1798545600000000000".getBytes(StandardCharsets.UTF_8),
         false,
         true);
-    Replica received = new VolumeReplica(volumes, VolumeName.parse("stored-clone"), _ -> {});
+    Replica received = new VolumeReplica(volumes, VolumeRef.parse("stored-clone"), _ -> {});
     assertEquals(1_798_545_600_000_000_000L, received.named("monday").createdNs());
   }
 
   @Test
   void forceComparesVolumesWithoutACommonSnapshot() throws IOException {
     Replica.Point origin = source.snapshot("a", true);
-    volumes.cloneSnapshot(VolumeName.parse(name + "@a"), copyName);
+    volumes.cloneSnapshot(VolumeRef.parse(name + "@a"), copyName);
     source.remove(origin);
     volumes.resize(copyName, SIZE + (1 << 20), false);
     write(copyName, 30);
@@ -384,7 +388,7 @@ class VolumeReplicationTest {
       device.read(0, ByteBuffer.wrap(frozen));
       device.trim(0, SIZE);
     }
-    VolumeName snapshot = VolumeName.parse(name + "@group");
+    VolumeRef snapshot = VolumeRef.parse(name + "@group");
     assertArrayEquals(frozen, content(snapshot.toString()));
     assertEquals(
         ErrorCode.INVALID,

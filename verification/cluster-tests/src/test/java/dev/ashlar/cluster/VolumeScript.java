@@ -3,9 +3,9 @@ package dev.ashlar.cluster;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -80,7 +80,8 @@ final class VolumeScript {
 
   void perform(String cluster) throws IOException {
     try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster))) {
-      Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "script", Duration.ofMinutes(1));
+      VolumeService volumes =
+          new VolumeService(fs, RealWorld.INSTANCE, "script", Duration.ofMinutes(1));
       Map<String, AttachedVolume> attached = new HashMap<>();
       for (String line : lines) {
         perform(volumes, attached, line.split(" ", -1));
@@ -91,9 +92,10 @@ final class VolumeScript {
     }
   }
 
-  private static void perform(Volumes volumes, Map<String, AttachedVolume> attached, String[] words)
+  private static void perform(
+      VolumeService volumes, Map<String, AttachedVolume> attached, String[] words)
       throws IOException {
-    VolumeName name = VolumeName.parse(words[1]);
+    VolumeRef name = VolumeRef.parse(words[1]);
     switch (words[0]) {
       case "create" -> volumes.create(name, Long.parseLong(words[2]) * BLOCK, "");
       case "change" -> {
@@ -116,7 +118,7 @@ final class VolumeScript {
         attached.remove(name.volume()).close();
         volumes.rollback(name);
       }
-      case "clone" -> volumes.cloneSnapshot(name, VolumeName.parse(words[2]));
+      case "clone" -> volumes.cloneSnapshot(name, VolumeRef.parse(words[2]));
       default -> throw new IllegalArgumentException(words[0]);
     }
   }

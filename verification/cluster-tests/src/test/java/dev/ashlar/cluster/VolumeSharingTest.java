@@ -11,10 +11,10 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.VolumeReclaimer;
-import dev.ashlar.volume.attachment.Claim;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lease.Claim;
+import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -57,19 +57,19 @@ class VolumeSharingTest extends VolumeClusterFixture {
 
   @AfterEach
   void removeVolumes() throws IOException {
-    for (VolumeName name : names(false)) {
+    for (VolumeRef name : names(false)) {
       volumes.removeWithSnapshots(name);
     }
   }
 
-  private List<VolumeName> names(boolean snapshots) throws IOException {
+  private List<VolumeRef> names(boolean snapshots) throws IOException {
     return volumes.names().stream().filter(name -> name.isSnapshot() == snapshots).toList();
   }
 
   /** The bytes of the distinct chunks that the logs refer to. */
   private long stored() throws IOException {
     Map<Long, Long> chunks = new HashMap<>();
-    for (VolumeName name : volumes.names()) {
+    for (VolumeRef name : volumes.names()) {
       var request =
           new ExtentRequest.GetExtents(
               volumes.identity(name), ExtentCommand.LATEST, 0, Long.MAX_VALUE, 1_000, 0);
@@ -90,7 +90,7 @@ class VolumeSharingTest extends VolumeClusterFixture {
   }
 
   /** Overwrites a share of the volume in random order, and returns the bytes. */
-  private long scatter(VolumeName name, int percent) throws IOException {
+  private long scatter(VolumeRef name, int percent) throws IOException {
     List<Integer> pieces = new ArrayList<>(IntStream.range(0, SIZE / PIECE).boxed().toList());
     Collections.shuffle(pieces, random);
     pieces = pieces.subList(0, pieces.size() * percent / 100);
@@ -104,24 +104,24 @@ class VolumeSharingTest extends VolumeClusterFixture {
     return (long) pieces.size() * PIECE;
   }
 
-  private VolumeName create(String name) throws IOException {
-    volumes.create(VolumeName.parse(name), SIZE, "");
-    var _ = scatter(VolumeName.parse(name), 100);
-    return VolumeName.parse(name);
+  private VolumeRef create(String name) throws IOException {
+    volumes.create(VolumeRef.parse(name), SIZE, "");
+    var _ = scatter(VolumeRef.parse(name), 100);
+    return VolumeRef.parse(name);
   }
 
   @Test
   void clonesShareUntilTheLastOtherFileIsGone() throws IOException {
-    VolumeName template = create("template");
-    VolumeName base = VolumeName.parse("template@base");
+    VolumeRef template = create("template");
+    VolumeRef base = VolumeRef.parse("template@base");
     volumes.snapshot(base);
     long limit = stored();
     for (String clone : List.of("a", "b")) {
-      volumes.cloneSnapshot(base, VolumeName.parse(clone));
-      limit += scatter(VolumeName.parse(clone), clone.equals("a") ? 40 : 80) + SLACK;
+      volumes.cloneSnapshot(base, VolumeRef.parse(clone));
+      limit += scatter(VolumeRef.parse(clone), clone.equals("a") ? 40 : 80) + SLACK;
     }
     volumes.remove(base);
-    VolumeName undo = VolumeName.parse("a@undo");
+    VolumeRef undo = VolumeRef.parse("a@undo");
     volumes.snapshot(undo);
     volumes.rollback(undo);
     volumes.remove(undo);
@@ -130,16 +130,16 @@ class VolumeSharingTest extends VolumeClusterFixture {
     assertTrue(shared <= limit, shared + " > " + limit);
     volumes.remove(template);
     assertTrue(storedAfterCleaning() < shared);
-    volumes.remove(VolumeName.parse("a"));
+    volumes.remove(VolumeRef.parse("a"));
     assertTrue(storedAfterCleaning() < SIZE * 1.25, "the last clone keeps no garbage");
   }
 
   @Test
   void theSourceOfACloneThatAnEarlierReleaseMadeKeepsSharing() throws IOException {
-    VolumeName source = create("source");
-    VolumeName base = VolumeName.parse("source@base");
+    VolumeRef source = create("source");
+    VolumeRef base = VolumeRef.parse("source@base");
     volumes.snapshot(base);
-    volumes.cloneSnapshot(base, VolumeName.parse("clone"));
+    volumes.cloneSnapshot(base, VolumeRef.parse("clone"));
     long limit = stored() + scatter(source, 60) + SLACK;
     fs.removexattr(volumes.identity(source), "system.volume.cloned-bytes");
     volumes.remove(base);
@@ -153,8 +153,8 @@ class VolumeSharingTest extends VolumeClusterFixture {
     try (InputStream in = getClass().getResourceAsStream("/compat/level-6-volume.properties")) {
       stored.load(in);
     }
-    volumes.create(VolumeName.parse("old"), SIZE, "");
-    long inode = volumes.identity(VolumeName.parse("old"));
+    volumes.create(VolumeRef.parse("old"), SIZE, "");
+    long inode = volumes.identity(VolumeRef.parse("old"));
     for (String name : stored.stringPropertyNames()) {
       fs.setxattr(inode, name, stored.getProperty(name).getBytes(UTF_8), false, false);
     }
@@ -163,9 +163,9 @@ class VolumeSharingTest extends VolumeClusterFixture {
     assertFalse(new Claim(fs, inode, 7_000).isLast());
 
     // Neither a smaller clone nor another removal in a rotating series has anything to add.
-    volumes.snapshot(VolumeName.parse("old@day4"));
-    volumes.cloneSnapshot(VolumeName.parse("old@day4"), VolumeName.parse("clone"));
-    volumes.remove(VolumeName.parse("old@day4"));
+    volumes.snapshot(VolumeRef.parse("old@day4"));
+    volumes.cloneSnapshot(VolumeRef.parse("old@day4"), VolumeRef.parse("clone"));
+    volumes.remove(VolumeRef.parse("old@day4"));
     for (String name : stored.stringPropertyNames()) {
       assertEquals(stored.getProperty(name), new String(fs.getxattr(inode, name), UTF_8));
     }
@@ -173,15 +173,15 @@ class VolumeSharingTest extends VolumeClusterFixture {
 
   @Test
   void rotatingSnapshotsLeaveBoundedGarbage() throws IOException {
-    VolumeName name = create("rotated");
+    VolumeRef name = create("rotated");
     for (int day = 1; day <= 8; day++) {
       var _ = scatter(name, 60);
       if (day > 1) {
-        volumes.remove(new VolumeName("rotated", "day" + (day - 1)));
+        volumes.remove(new VolumeRef("rotated", "day" + (day - 1)));
       }
-      volumes.snapshot(new VolumeName("rotated", "day" + day));
-      volumes.cloneSnapshot(new VolumeName("rotated", "day" + day), VolumeName.parse("backup"));
-      volumes.remove(VolumeName.parse("backup"));
+      volumes.snapshot(new VolumeRef("rotated", "day" + day));
+      volumes.cloneSnapshot(new VolumeRef("rotated", "day" + day), VolumeRef.parse("backup"));
+      volumes.remove(VolumeRef.parse("backup"));
       var _ = storedAfterCleaning();
     }
     assertTrue(volumes.info(name).storedBytes() < 3L * SIZE, volumes.info(name).toString());
@@ -194,19 +194,19 @@ class VolumeSharingTest extends VolumeClusterFixture {
     List<String> history = new ArrayList<>();
     Map<String, Integer> removals = new HashMap<>();
     for (int step = 0; step < 20 * Integer.getInteger("ashlar.seeds", 1); step++) {
-      List<VolumeName> all = names(false);
-      List<VolumeName> snapshots = names(true);
-      VolumeName volume = all.get(random.nextInt(all.size()));
-      VolumeName snapshot =
+      List<VolumeRef> all = names(false);
+      List<VolumeRef> snapshots = names(true);
+      VolumeRef volume = all.get(random.nextInt(all.size()));
+      VolumeRef snapshot =
           snapshots.isEmpty() ? null : snapshots.get(random.nextInt(snapshots.size()));
       String fresh = "" + (char) ('g' + step % 20) + (char) ('g' + step / 20); // forms no series
       long written = 0;
       int kind = random.nextInt(snapshot == null ? 4 : 10);
       history.add(kind + " " + volume + " " + snapshot);
       switch (kind) {
-        case 0, 1 -> volumes.snapshot(new VolumeName(volume.volume(), fresh));
+        case 0, 1 -> volumes.snapshot(new VolumeRef(volume.volume(), fresh));
         case 2, 3, 4 -> written = scatter(volume, 20 + random.nextInt(70));
-        case 5, 6 -> volumes.cloneSnapshot(snapshot, VolumeName.parse(fresh));
+        case 5, 6 -> volumes.cloneSnapshot(snapshot, VolumeRef.parse(fresh));
         case 7 -> {
           if (removals.merge(snapshot.volume(), 1, Integer::sum) < 12) { // more count as a rotation
             volumes.remove(snapshot);

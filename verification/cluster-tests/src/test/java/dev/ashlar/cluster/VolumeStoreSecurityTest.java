@@ -16,10 +16,10 @@ import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeReclaimer;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.files.OpenFile;
+import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -56,7 +56,8 @@ class VolumeStoreSecurityTest extends StoreFixture {
   void forgedCleanerCannotDamageALockedSnapshot() throws IOException {
     int[] tags = createFilled("vm", BLOCKS);
     AshlarFileSystem guest = guest("vm");
-    Volumes own = new Volumes(guest, RealWorld.INSTANCE, "guest", Duration.ofSeconds(30));
+    VolumeService own =
+        new VolumeService(guest, RealWorld.INSTANCE, "guest", Duration.ofSeconds(30));
     own.snapshot(name("vm@first"), Duration.ofHours(1));
     absorbAll();
     int[] first = tags.clone();
@@ -124,7 +125,7 @@ class VolumeStoreSecurityTest extends StoreFixture {
     var _ = createFilled("gone", 16);
     volumes.snapshot(name("gone@s1"));
     absorbAll();
-    new Volumes(guest("gone"), RealWorld.INSTANCE, "guest", Duration.ofSeconds(30))
+    new VolumeService(guest("gone"), RealWorld.INSTANCE, "guest", Duration.ofSeconds(30))
         .removeWithSnapshots(name("gone"));
     assertTrue(entries().stream().noneMatch(entry -> entry.name().startsWith("gone")));
   }
@@ -161,7 +162,8 @@ class VolumeStoreSecurityTest extends StoreFixture {
         own(
             cluster.connect(
                 cluster.issue(PeerIdentity.of("owner", IdentityRole.CLIENT).withUser(1000, 1000))));
-    Volumes own = new Volumes(owner, RealWorld.INSTANCE, "owner", Duration.ofSeconds(30));
+    VolumeService own =
+        new VolumeService(owner, RealWorld.INSTANCE, "owner", Duration.ofSeconds(30));
     own.snapshot(name("owned@s1"));
     absorbAll();
     own.cloneSnapshot(name("owned@s1"), name("owned2"));
@@ -189,7 +191,7 @@ class VolumeStoreSecurityTest extends StoreFixture {
     absorbAll();
     AshlarFileSystem alice = guest("alice");
     try (AttachedVolume volume =
-        new Volumes(alice, RealWorld.INSTANCE, "alice", Duration.ofSeconds(30))
+        new VolumeService(alice, RealWorld.INSTANCE, "alice", Duration.ofSeconds(30))
             .attach(name("alice"), MEMORY)) {
       verify(volume, states.get("alice"), "alice");
     }

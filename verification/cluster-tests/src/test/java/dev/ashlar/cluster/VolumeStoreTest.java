@@ -16,11 +16,9 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.testing.Seed;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeInfo;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.VolumeReclaimer;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeInfo;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.files.BaseNotice;
@@ -29,6 +27,8 @@ import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.StoreLinks;
 import dev.ashlar.volume.files.StoreName;
 import dev.ashlar.volume.files.VolumeDirectory;
+import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -404,7 +404,8 @@ class VolumeStoreTest extends StoreFixture {
     try (InProcessCluster second = new InProcessCluster(dir, 1, 3).empty();
         AshlarFileSystem there = second.connect()) {
       second.start();
-      Volumes copies = new Volumes(there, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
+      VolumeService copies =
+          new VolumeService(there, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
       for (int number = 2; number <= 3; number++) {
         overwrite("whole", tags, 10 * number, 500, number);
         volumes.snapshot(name("whole@s" + number));
@@ -467,13 +468,13 @@ class VolumeStoreTest extends StoreFixture {
   void safetySnapshotExpiresUnlessItIsHeld() throws IOException {
     var _ = createWithStore("expiry");
     volumes.snapshot(name("expiry@before-rollback-mine"));
-    VolumeName held = volumes.rollbackWithSafety(name("expiry@s1")).orElseThrow();
-    VolumeName expired = volumes.rollbackWithSafety(name("expiry@s1")).orElseThrow();
+    VolumeRef held = volumes.rollbackWithSafety(name("expiry@s1")).orElseThrow();
+    VolumeRef expired = volumes.rollbackWithSafety(name("expiry@s1")).orElseThrow();
     volumes.hold(held, "me", "");
     absorbAll();
     assertEquals(3, volumes.names("expiry@before-").size());
     long oldNs = Instant.now().minus(Duration.ofDays(4)).toEpochMilli() * 1_000_000;
-    for (VolumeName each : volumes.names("expiry@")) {
+    for (VolumeRef each : volumes.names("expiry@")) {
       var _ = fs.setattr(volumes.identity(each), AttrChange.NONE.modifiedNs(oldNs));
     }
     round();

@@ -8,10 +8,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.files.LogHead;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -29,7 +29,7 @@ final class WholeClusterTest {
   private final Map<String, int[]> states = FixtureVolumes.family().states;
   private InProcessCluster cluster;
   private AshlarFileSystem fs;
-  private Volumes volumes;
+  private VolumeService volumes;
 
   @BeforeEach
   void unpack() throws IOException {
@@ -37,7 +37,7 @@ final class WholeClusterTest {
     states.put("copy", states.get("vm").clone());
     cluster = new InProcessCluster(dir, 1, 3).empty();
     fs = cluster.connect();
-    volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
+    volumes = new VolumeService(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
   }
 
   @AfterEach
@@ -78,7 +78,7 @@ final class WholeClusterTest {
     run("replicate /a --as=/replica --to=" + cluster.address());
     FixtureFiles.expect(fs, "replica/added-" + level, FixtureFiles.bytes(level, 150_000));
     for (String name : new String[] {"vm", "clone"}) {
-      try (AttachedVolume volume = volumes.attach(VolumeName.parse(name), StoreFixture.MEMORY)) {
+      try (AttachedVolume volume = volumes.attach(VolumeRef.parse(name), StoreFixture.MEMORY)) {
         StoreFixture.write(volume, states.get(name), level, 2, 1_000 + level);
       }
     }
@@ -109,7 +109,7 @@ final class WholeClusterTest {
 
   private void verifyVolumes() throws IOException {
     for (Map.Entry<String, int[]> state : states.entrySet()) {
-      VolumeName name = VolumeName.parse(state.getKey());
+      VolumeRef name = VolumeRef.parse(state.getKey());
       assertTrue(LogHead.read(fs, RealWorld.INSTANCE, volumes.identity(name)).base().hasStore());
       try (AttachedVolume volume = volumes.attachReadOnly(name, StoreFixture.MEMORY)) {
         StoreFixture.verify(volume, state.getValue(), state.getKey());

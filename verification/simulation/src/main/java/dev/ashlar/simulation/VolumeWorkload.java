@@ -8,10 +8,10 @@ import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.volume.VolumeConnection;
-import dev.ashlar.volume.VolumeHost;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.VolumeConnection;
+import dev.ashlar.volume.hosting.VolumeHost;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -30,7 +30,7 @@ final class VolumeWorkload {
   static final int GATEWAYS = 2;
 
   private static final long MS = 1_000_000;
-  private static final VolumeName NAME = new VolumeName("disk", "");
+  private static final VolumeRef NAME = new VolumeRef("disk", "");
   private static final Duration IO_TIMEOUT = Duration.ofSeconds(30);
   private static final long MEMORY_BYTES = 16 << 20;
 
@@ -63,14 +63,14 @@ final class VolumeWorkload {
   final class Gateway {
     private final AshlarFileSystem fs;
     private final SimWorld world;
-    private final Volumes volumes;
+    private final VolumeService volumes;
     private final boolean writeThrough = random.nextBoolean();
     private final VolumeHost host;
 
     Gateway(AshlarFileSystem fs, SimWorld world) {
       this.fs = fs;
       this.world = world;
-      volumes = new Volumes(fs, world, world.process().name(), IO_TIMEOUT);
+      volumes = new VolumeService(fs, world, world.process().name(), IO_TIMEOUT);
       host = new VolumeHost(volumes, MEMORY_BYTES, writeThrough);
     }
 

@@ -1,4 +1,4 @@
-/** The records that say which Kubernetes nodes and which mappings may use a volume. */
+/** A volume that this process has attached, with the threads that write and clean its log. */
 @NullMarked
 package dev.ashlar.volume.attachment;
 

@@ -3,7 +3,7 @@ package dev.ashlar.volume.engine;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.base.BaseImage;
+import dev.ashlar.volume.log.BaseImage;
 import dev.ashlar.volume.map.Extent;
 import org.jspecify.annotations.Nullable;
 

@@ -4,9 +4,9 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.volume.base.LogBase;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.Footer;
+import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.log.LogEntry;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.NumberList;

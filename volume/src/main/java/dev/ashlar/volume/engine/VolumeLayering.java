@@ -3,8 +3,8 @@ package dev.ashlar.volume.engine;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.base.BaseImage;
-import dev.ashlar.volume.base.LogBase;
+import dev.ashlar.volume.log.BaseImage;
+import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.log.LogFile;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.LogWriter;

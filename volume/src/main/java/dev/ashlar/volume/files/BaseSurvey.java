@@ -5,7 +5,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.volume.base.LogBase;
+import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.log.RangeSet;
 import dev.ashlar.volume.store.EpochWalk;
 import dev.ashlar.volume.store.Version;

@@ -2,9 +2,9 @@ package dev.ashlar.volume.files;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.volume.base.BaseImage;
-import dev.ashlar.volume.base.BaseSource;
-import dev.ashlar.volume.base.LogBase;
+import dev.ashlar.volume.log.BaseImage;
+import dev.ashlar.volume.log.BaseSource;
+import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.store.PageCache;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;

@@ -5,9 +5,9 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
-import dev.ashlar.volume.base.LogBase;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.Footer;
+import dev.ashlar.volume.log.LogBase;
 
 /**
  * The base and the length of a volume's log, read from the log's last footer without opening the

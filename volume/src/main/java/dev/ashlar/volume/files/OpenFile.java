@@ -6,10 +6,10 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.base.BaseImage;
-import dev.ashlar.volume.base.BaseSource;
-import dev.ashlar.volume.base.LogBase;
+import dev.ashlar.volume.log.BaseImage;
+import dev.ashlar.volume.log.BaseSource;
 import dev.ashlar.volume.log.Blocks;
+import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.log.LogFile;
 import java.nio.ByteBuffer;
 

@@ -1,6 +1,6 @@
 package dev.ashlar.volume.files;
 
-import dev.ashlar.volume.base.LogBase;
+import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.store.StoreRoot;
 import java.util.Comparator;
 import java.util.OptionalLong;

@@ -3,11 +3,11 @@ package dev.ashlar.volume.files;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.base.BaseImage;
-import dev.ashlar.volume.base.BaseSource;
 import dev.ashlar.volume.files.LaneRead.Fragment;
+import dev.ashlar.volume.log.BaseImage;
+import dev.ashlar.volume.log.BaseSource;
 import dev.ashlar.volume.log.LogSource;
-import dev.ashlar.volume.read.Prefetcher;
+import dev.ashlar.volume.log.Prefetcher;
 import dev.ashlar.volume.store.PageCache;
 import dev.ashlar.volume.store.StoreImage;
 import dev.ashlar.volume.store.Version;

@@ -2,7 +2,6 @@ package dev.ashlar.volume.keeper;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.base.LogBase;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.files.BaseNotice;
@@ -10,6 +9,7 @@ import dev.ashlar.volume.files.FrozenFiles;
 import dev.ashlar.volume.files.OpenFile;
 import dev.ashlar.volume.files.StoreName;
 import dev.ashlar.volume.files.VolumeDirectory;
+import dev.ashlar.volume.log.LogBase;
 
 /**
  * Replaces the content of a volume's snapshot once the volume's store has taken over its data. The

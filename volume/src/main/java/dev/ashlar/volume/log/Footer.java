@@ -5,7 +5,6 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.volume.base.LogBase;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

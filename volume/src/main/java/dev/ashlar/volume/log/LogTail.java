@@ -2,7 +2,6 @@ package dev.ashlar.volume.log;
 
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
-import dev.ashlar.volume.base.LogBase;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Deque;

@@ -3,7 +3,6 @@ package dev.ashlar.volume.log;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.internal.errors.Invariant;
-import dev.ashlar.volume.memory.SegmentRows;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;

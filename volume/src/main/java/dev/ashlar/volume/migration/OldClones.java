@@ -1,7 +1,7 @@
 package dev.ashlar.volume.migration;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.Catalog;
+import dev.ashlar.volume.catalog.Catalog;
 
 /** Completes the clones that an earlier release has made or rolled back without a full record. */
 public final class OldClones {

@@ -3,7 +3,7 @@ package dev.ashlar.volume.previous;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.volume.Catalog;
+import dev.ashlar.volume.catalog.Catalog;
 
 /** What volumes need while 0.7.0 runs beside this release, or the cluster is at its level. */
 public final class PreviousRelease {

@@ -1,8 +1,8 @@
 package dev.ashlar.volume.store;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.base.BaseImage;
-import dev.ashlar.volume.base.LogBase;
+import dev.ashlar.volume.log.BaseImage;
+import dev.ashlar.volume.log.LogBase;
 
 /**
  * The operations that a volume's store needs from an open log: reading its block map, and moving it

@@ -1,7 +1,7 @@
 package dev.ashlar.volume.store;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.base.LogBase;
+import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.map.BlockMap;
 import dev.ashlar.volume.map.Extent;

@@ -3,7 +3,7 @@ package dev.ashlar.volume.store;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.base.LogBase;
+import dev.ashlar.volume.log.LogBase;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;

@@ -2,7 +2,7 @@ package dev.ashlar.volume.store;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.volume.base.BaseImage;
+import dev.ashlar.volume.log.BaseImage;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.RangeSet;
 import java.util.ArrayList;

@@ -8,7 +8,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.log.SegmentTable;
-import dev.ashlar.volume.memory.VolumeMemory;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

@@ -5,11 +5,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.volume.base.BaseImage;
-import dev.ashlar.volume.base.BaseSource;
-import dev.ashlar.volume.base.LogBase;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.log.BaseImage;
+import dev.ashlar.volume.log.BaseSource;
+import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.log.LogFile;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.RangeSet;

@@ -6,10 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.testing.Seed;
-import dev.ashlar.volume.base.LogBase;
 import dev.ashlar.volume.engine.MapComparison;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.log.LogBase;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;

@@ -2,6 +2,7 @@ package dev.ashlar.block.command;
 
 import dev.ashlar.block.image.ImageBytes;
 import dev.ashlar.block.image.ImageFormat;
+import dev.ashlar.block.image.RawImages;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
@@ -11,14 +12,13 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.output.StandardOutput;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.LocalFiles;
-import dev.ashlar.volume.AttachedVolume;
-import dev.ashlar.volume.RawImages;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Damage;
 import dev.ashlar.volume.engine.LenientReader;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -29,7 +29,7 @@ import java.util.Objects;
 import java.util.Optional;
 
 /** {@code volume export}. */
-public record ImageExport(Volumes volumes, Terminal terminal) {
+public record ImageExport(VolumeService volumes, Terminal terminal) {
   public static final VolumeAction ACTION =
       new VolumeAction(
           "export NAME[@SNAP] FILE",
@@ -49,7 +49,7 @@ public record ImageExport(Volumes volumes, Terminal terminal) {
 
   /** Returns the exit code. */
   private int exportImage(VolumeCall call) throws UsageException, IOException {
-    VolumeName name = call.unambiguous(call.name(0));
+    VolumeRef name = call.unambiguous(call.name(0));
     String file = call.operand(1);
     boolean skipErrors = call.has("skip-errors");
     try (AttachedVolume volume = attach(name, skipErrors)) {
@@ -75,7 +75,7 @@ public record ImageExport(Volumes volumes, Terminal terminal) {
   }
 
   /** Refuses a state that is not the present one, before anything is written. */
-  private static void requireWanted(VolumeName name, Damage damage, boolean earlierState)
+  private static void requireWanted(VolumeRef name, Damage damage, boolean earlierState)
       throws FailedException {
     if (!damage.isConsistent() || (damage.droppedBytes() > 0 && !earlierState)) {
       throw new FailedException(
@@ -88,7 +88,7 @@ public record ImageExport(Volumes volumes, Terminal terminal) {
   }
 
   /** A raw image has no place for a mark, so no import could tell it from what it looks like. */
-  private static void requireUnambiguous(VolumeName name, BlockDevice volume) throws IOException {
+  private static void requireUnambiguous(VolumeRef name, BlockDevice volume) throws IOException {
     Optional<ImageFormat> format = ImageImport.mistakenFor(ImageBytes.of(volume, volume.size()));
     if (format.isPresent()) {
       throw new FailedException(
@@ -100,7 +100,7 @@ public record ImageExport(Volumes volumes, Terminal terminal) {
     }
   }
 
-  private AttachedVolume attach(VolumeName name, boolean skipErrors) throws IOException {
+  private AttachedVolume attach(VolumeRef name, boolean skipErrors) throws IOException {
     try (Progress progress = Progress.start("export", terminal, skipErrors)) {
       progress.stage("searching for the newest readable state");
       return volumes.attachReadOnly(name, () -> VolumeConfig.DEFAULT_MEMORY_BYTES, skipErrors);

@@ -7,6 +7,7 @@ import dev.ashlar.block.image.ImageBytes;
 import dev.ashlar.block.image.ImageFormat;
 import dev.ashlar.block.image.ImageHeaders;
 import dev.ashlar.block.image.QemuImg;
+import dev.ashlar.block.image.RawImages;
 import dev.ashlar.block.image.ScratchFile;
 import dev.ashlar.cli.ChoiceOption;
 import dev.ashlar.cli.FailedException;
@@ -16,8 +17,7 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.posix.HoleFinder;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.RawImages;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Volume;
 import java.io.ByteArrayInputStream;
@@ -86,7 +86,7 @@ public record ImageImport(
 
   private static void run(VolumeCall call) throws UsageException, IOException {
     String file = call.operand(0);
-    VolumeName name = call.volume(1);
+    VolumeRef name = call.volume(1);
     String policy = call.policy();
     ImageFormat expected = expectedFormat(call.invocation().text("format", "auto"));
     Path scratch =

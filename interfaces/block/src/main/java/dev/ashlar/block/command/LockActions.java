@@ -4,7 +4,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.snapshot.LockOptions;
 import dev.ashlar.protocol.internal.text.ShellWords;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.catalog.VolumeRef;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -34,13 +34,13 @@ final class LockActions {
   }
 
   static void printEnd(VolumeCall call) throws UsageException, IOException {
-    VolumeName name = call.snapshot(0);
+    VolumeRef name = call.snapshot(0);
     LockOptions.printEnd(
         call.invocation(), call.volumes().protections(name.withoutSnapshot()).get(name.snapshot()));
   }
 
   private static void release(VolumeCall call) throws UsageException, IOException {
-    VolumeName snapshot = call.snapshot(0);
+    VolumeRef snapshot = call.snapshot(0);
     if (!call.volumes().release(snapshot, call.operand(1))) {
       throw new FailedException(
           snapshot

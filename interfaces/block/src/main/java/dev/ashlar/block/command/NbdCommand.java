@@ -28,8 +28,8 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.rpc.PayloadPool;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.Exposure;
-import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
@@ -117,7 +117,7 @@ public final class NbdCommand extends DescribedCommand {
       KnownMasters.storeWhenLearned(fs, in);
       fs.admin().announce("nbd", "volumes at " + endpoint);
       String process = "ashlar nbd at " + endpoint + " (pid " + ProcessHandle.current().pid() + ")";
-      Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, process, ioTimeout);
+      VolumeService volumes = new VolumeService(fs, RealWorld.INSTANCE, process, ioTimeout);
       volumes.requireSupport();
       Credentials credentials = fs.credentials();
       if (credentials != null) {

@@ -8,10 +8,10 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.text.ShellWords;
-import dev.ashlar.volume.KeptVolume;
-import dev.ashlar.volume.VolumeInfo;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeInfo;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.KeptVolume;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.temporal.ChronoUnit;
@@ -58,13 +58,13 @@ final class RemovalActions {
 
   private static void remove(VolumeCall call) throws UsageException, IOException {
     boolean withSnapshots = call.has("with-snapshots");
-    VolumeName name =
+    VolumeRef name =
         withSnapshots || call.has("id") || call.has("manager") ? call.volume(0) : call.name(0);
     if (call.has("id") && !call.has("discard")) {
       throw new UsageException(
           "--id selects a volume that is removed already; to free its space, add --discard");
     }
-    Volumes volumes = call.volumes();
+    VolumeService volumes = call.volumes();
     if (name.isSnapshot()) {
       volumes.remove(name);
       return;
@@ -87,7 +87,7 @@ final class RemovalActions {
     }
   }
 
-  private static boolean isOnlyKept(Volumes volumes, VolumeName name) throws AshlarException {
+  private static boolean isOnlyKept(VolumeService volumes, VolumeRef name) throws AshlarException {
     return volumes.kept().list().stream().anyMatch(kept -> kept.name().equals(name.volume()))
         && !volumes.names(name.volume()).contains(name);
   }
@@ -103,8 +103,8 @@ final class RemovalActions {
   }
 
   private static void undelete(VolumeCall call) throws UsageException, IOException {
-    VolumeName name = call.volume(0);
-    VolumeName target = call.operandCount() > 1 ? call.volume(1) : name;
+    VolumeRef name = call.volume(0);
+    VolumeRef target = call.operandCount() > 1 ? call.volume(1) : name;
     KeptVolume kept = select(call, name);
     if (call.volumes().names(target.volume()).contains(target)) {
       throw new AshlarException(
@@ -119,7 +119,7 @@ final class RemovalActions {
   }
 
   /** Fails unless the name, with the option --id, selects exactly one removed volume. */
-  private static KeptVolume select(VolumeCall call, VolumeName name)
+  private static KeptVolume select(VolumeCall call, VolumeRef name)
       throws UsageException, IOException {
     String id = call.invocation().text("id", "");
     List<KeptVolume> found =
@@ -146,7 +146,7 @@ final class RemovalActions {
 
   /** Returns the exit code of {@code volume list --removed}. */
   static int list(VolumeCall call) throws UsageException, IOException {
-    Volumes volumes = call.volumes();
+    VolumeService volumes = call.volumes();
     List<Row> rows = new ArrayList<>();
     for (KeptVolume kept : volumes.kept().list()) {
       if (kept.name().startsWith(call.invocation().text("prefix", ""))) {

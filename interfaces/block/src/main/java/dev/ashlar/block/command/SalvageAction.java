@@ -4,7 +4,7 @@ import dev.ashlar.cli.Confirmation;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.protocol.internal.text.ShellWords;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.Damage;
 import dev.ashlar.volume.engine.Salvage;
 import java.io.IOException;
@@ -24,7 +24,7 @@ final class SalvageAction {
   private SalvageAction() {}
 
   private static void run(VolumeCall call) throws UsageException, IOException {
-    VolumeName name = call.name(0);
+    VolumeRef name = call.name(0);
     if (name.isSnapshot()) {
       throw new UsageException(
           "Snapshots never change; run "

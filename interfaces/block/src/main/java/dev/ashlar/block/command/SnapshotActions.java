@@ -8,11 +8,11 @@ import dev.ashlar.cli.snapshot.ScheduleOptions;
 import dev.ashlar.cli.snapshot.SnapshotStreams;
 import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.internal.text.ShellWords;
-import dev.ashlar.volume.VolumeDiff;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.VolumeReplica;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.MapComparison;
+import dev.ashlar.volume.inspection.VolumeDiff;
+import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.replica.VolumeReplica;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -54,7 +54,7 @@ final class SnapshotActions {
 
   static void create(VolumeCall call) throws UsageException, IOException {
     Duration lock = LockOptions.lock(call.invocation());
-    List<VolumeName> snapshots = new ArrayList<>();
+    List<VolumeRef> snapshots = new ArrayList<>();
     for (int i = 0; i < call.operandCount(); i++) {
       snapshots.add(call.snapshot(i));
     }
@@ -65,7 +65,7 @@ final class SnapshotActions {
   }
 
   static void rollback(VolumeCall call) throws UsageException, IOException {
-    VolumeName snapshot = call.unambiguous(call.snapshot(0));
+    VolumeRef snapshot = call.unambiguous(call.snapshot(0));
     if (call.has("discard")) {
       call.volumes().rollback(snapshot);
       return;
@@ -84,21 +84,21 @@ final class SnapshotActions {
 
   private static void schedule(VolumeCall call) throws UsageException, IOException {
     ScheduleChange change = ScheduleChange.of(call.invocation());
-    List<VolumeName> volumes = new ArrayList<>();
+    List<VolumeRef> volumes = new ArrayList<>();
     for (int i = 0; i < call.operandCount(); i++) {
       volumes.add(call.volume(i));
       if (!change.ends()) {
         var _ = call.volumes().identity(volumes.getLast());
       }
     }
-    for (VolumeName volume : volumes) {
+    for (VolumeRef volume : volumes) {
       schedule(call, change, volume);
     }
   }
 
-  private static void schedule(VolumeCall call, ScheduleChange change, VolumeName volume)
+  private static void schedule(VolumeCall call, ScheduleChange change, VolumeRef volume)
       throws UsageException, IOException {
-    Volumes volumes = call.volumes();
+    VolumeService volumes = call.volumes();
     if (change.ends()) {
       volumes.schedule(volume, Duration.ZERO, 0);
       return;
@@ -107,7 +107,7 @@ final class SnapshotActions {
     List<String> names =
         volumes.names().stream()
             .filter(name -> name.volume().equals(volume.volume()))
-            .map(VolumeName::snapshot)
+            .map(VolumeRef::snapshot)
             .toList();
     long directory = call.fs().resolve(VolumeFiles.DIRECTORY).attr().inode();
     call.terminal()
@@ -123,8 +123,8 @@ final class SnapshotActions {
   }
 
   private static void diff(VolumeCall call) throws UsageException, IOException {
-    VolumeName before = call.snapshot(0);
-    VolumeName after = call.name(1);
+    VolumeRef before = call.snapshot(0);
+    VolumeRef after = call.name(1);
     PrintStream out = call.terminal().out();
     try (VolumeDiff diff = call.volumes().diff(before, after);
         Json.ArrayWriter json = call.has("json") ? new Json.ArrayWriter(out) : null) {
@@ -141,7 +141,7 @@ final class SnapshotActions {
   }
 
   private static void send(VolumeCall call) throws UsageException, IOException {
-    VolumeName snapshot = call.snapshot(0);
+    VolumeRef snapshot = call.snapshot(0);
     SnapshotStreams.send(
         call.invocation(),
         snapshot.volume(),
@@ -150,7 +150,7 @@ final class SnapshotActions {
   }
 
   private static void receive(VolumeCall call) throws UsageException, IOException {
-    VolumeName name = call.volume(0);
+    VolumeRef name = call.volume(0);
     SnapshotStreams.receive(
         call.invocation(),
         name.volume(),

@@ -11,10 +11,10 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.text.ShellWords;
-import dev.ashlar.volume.VolumeManagers;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeManagers;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -67,7 +67,7 @@ public final class VolumeCall implements AutoCloseable {
     return connection.fs();
   }
 
-  public Volumes volumes() throws UsageException, IOException {
+  public VolumeService volumes() throws UsageException, IOException {
     String process =
         "ashlar volume "
             + in.operands().getFirst()
@@ -75,7 +75,7 @@ public final class VolumeCall implements AutoCloseable {
             + ProcessHandle.current().pid()
             + ")";
     String manager = has("manager") ? manager(in.text("manager", "")) : "";
-    return new Volumes(fs(), RealWorld.INSTANCE, process, IO_TIMEOUT, manager);
+    return new VolumeService(fs(), RealWorld.INSTANCE, process, IO_TIMEOUT, manager);
   }
 
   static String manager(String text) throws UsageException {
@@ -96,11 +96,11 @@ public final class VolumeCall implements AutoCloseable {
   }
 
   /** An operand that names a volume or a snapshot. */
-  public VolumeName name(int index) throws UsageException {
+  public VolumeRef name(int index) throws UsageException {
     return parseName(operand(index), operand(index).contains("@"));
   }
 
-  public VolumeName volume(int index) throws UsageException {
+  public VolumeRef volume(int index) throws UsageException {
     return parseName(operand(index), false);
   }
 
@@ -108,7 +108,7 @@ public final class VolumeCall implements AutoCloseable {
    * Returns a name whose content is to be used. Whoever may write a volume could otherwise pass off
    * a snapshot of their own as the locked one.
    */
-  public VolumeName unambiguous(VolumeName name) throws UsageException, IOException {
+  public VolumeRef unambiguous(VolumeRef name) throws UsageException, IOException {
     Optional<String> locked = has("own") ? Optional.empty() : volumes().lockedNamesake(name);
     if (locked.isPresent()) {
       throw new FailedException(
@@ -118,13 +118,13 @@ public final class VolumeCall implements AutoCloseable {
     return name;
   }
 
-  VolumeName snapshot(int index) throws UsageException {
+  VolumeRef snapshot(int index) throws UsageException {
     return parseName(operand(index), true);
   }
 
-  private static VolumeName parseName(String text, boolean snapshot) throws UsageException {
+  private static VolumeRef parseName(String text, boolean snapshot) throws UsageException {
     try {
-      VolumeName name = VolumeName.parse(text);
+      VolumeRef name = VolumeRef.parse(text);
       name.requireKind(snapshot);
       return name;
     } catch (AshlarException e) {

@@ -5,8 +5,8 @@ import dev.ashlar.cli.CompoundCommand;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.snapshot.LockOptions;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.attachment.Attachments;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.Attachments;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -98,7 +98,7 @@ public final class VolumeCommand extends CompoundCommand {
               "record the program that manages a volume, such as a storage of Proxmox; fails if it has another",
               call -> {
                 String manager = VolumeCall.manager(call.operand(1));
-                VolumeName name = call.volume(0);
+                VolumeRef name = call.volume(0);
                 call.volumes().managers().assign(name, call.volumes().identity(name), manager);
               }),
           VolumeAction.of(

@@ -9,10 +9,10 @@ import dev.ashlar.cli.snapshot.LockOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.TreeReply.Protection;
-import dev.ashlar.volume.VolumeDetails;
-import dev.ashlar.volume.VolumeInfo;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeInfo;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.inspection.VolumeDetails;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -22,14 +22,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The output of {@code volume list} and {@code volume info}. */
-record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
+record VolumeReport(VolumeService volumes, Terminal terminal, boolean json) {
   /** A volume whose newest data is lost takes seconds to describe, so lookups overlap. */
   private static final int CONCURRENT_LOOKUPS = 32;
 
   private record Described(
-      VolumeName name, @Nullable VolumeInfo info, @Nullable AshlarException failure) {}
+      VolumeRef name, @Nullable VolumeInfo info, @Nullable AshlarException failure) {}
 
-  private Described describe(VolumeName name) {
+  private Described describe(VolumeRef name) {
     try {
       return new Described(name, volumes.info(name), null);
     } catch (AshlarException e) {
@@ -45,12 +45,12 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
   /** Returns the exit code. An unreadable volume is reported without hiding the others. */
   int list(String prefix) throws AshlarException {
     int exit = ExitCode.GOOD;
-    Map<VolumeName, Protection> protections = volumes.protections();
+    Map<VolumeRef, Protection> protections = volumes.protections();
     List<VolumeInfo> all = new ArrayList<>();
     List<Described> described =
         Stream.concat(
                 volumes.names(prefix).stream().filter(name -> !name.isSnapshot()),
-                protections.keySet().stream().map(VolumeName::withoutSnapshot))
+                protections.keySet().stream().map(VolumeRef::withoutSnapshot))
             .filter(name -> name.volume().startsWith(prefix))
             .distinct()
             .gather(Gatherers.mapConcurrent(CONCURRENT_LOOKUPS, this::describe))
@@ -102,10 +102,10 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
     return exit;
   }
 
-  private static String snapshotCount(VolumeInfo info, Map<VolumeName, Protection> protections) {
+  private static String snapshotCount(VolumeInfo info, Map<VolumeRef, Protection> protections) {
     long locked =
         info.snapshots().stream()
-            .map(snapshot -> protections.get(new VolumeName(info.name(), snapshot.name())))
+            .map(snapshot -> protections.get(new VolumeRef(info.name(), snapshot.name())))
             .filter(protection -> LockOptions.lockedUntil(protection) != null)
             .count();
     return info.snapshots().size() + (locked == 0 ? "" : " (" + locked + " locked)");
@@ -113,7 +113,7 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
 
   /** Each snapshot also gets its lock and its holders. */
   private static Object toJson(
-      VolumeInfo info, Set<String> estimated, Map<VolumeName, Protection> protections) {
+      VolumeInfo info, Set<String> estimated, Map<VolumeRef, Protection> protections) {
     Map<String, @Nullable Object> fields = Json.fields(info);
     fields.put(
         "snapshots",
@@ -121,7 +121,7 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
             .map(snapshot ->
                 with(
                     toJson(snapshot, estimated),
-                    protections.get(new VolumeName(info.name(), snapshot.name()))))
+                    protections.get(new VolumeRef(info.name(), snapshot.name()))))
             .toList());
     return fields;
   }
@@ -140,10 +140,10 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
     return fields;
   }
 
-  void info(VolumeName name) throws AshlarException {
+  void info(VolumeRef name) throws AshlarException {
     VolumeDetails details = volumes.details(name);
     VolumeInfo info = details.info();
-    Map<VolumeName, Protection> protections = volumes.protections();
+    Map<VolumeRef, Protection> protections = volumes.protections();
     if (json) {
       terminal
           .out()
@@ -176,7 +176,7 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
       line("Served by:", orDash(info.servedBy()));
       line("Snapshots:", Integer.toString(info.snapshots().size()));
       for (VolumeInfo.Snapshot snapshot : info.snapshots()) {
-        VolumeName full = new VolumeName(name.volume(), snapshot.name());
+        VolumeRef full = new VolumeRef(name.volume(), snapshot.name());
         line(
             "",
             snapshot.created()

@@ -19,11 +19,11 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.security.Credentials;
-import dev.ashlar.volume.VolumeIdentity;
-import dev.ashlar.volume.VolumeInfo;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.attachment.Claim;
-import dev.ashlar.volume.attachment.Recall;
+import dev.ashlar.volume.catalog.VolumeInfo;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lease.Claim;
+import dev.ashlar.volume.lease.Recall;
+import dev.ashlar.volume.lease.VolumeIdentity;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -76,7 +76,7 @@ public final class MapAction {
 
   private final VolumeCall call;
   private final Invocation in;
-  private final VolumeName name;
+  private final VolumeRef name;
   private final MappingSettings settings;
   private final boolean readOnly;
 

@@ -13,10 +13,10 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.volume.VolumeHost;
-import dev.ashlar.volume.VolumeIdentity;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.attachment.Claim;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.VolumeHost;
+import dev.ashlar.volume.lease.Claim;
+import dev.ashlar.volume.lease.VolumeIdentity;
 import java.io.IOException;
 import java.io.Reader;
 import java.io.StringWriter;
@@ -204,7 +204,7 @@ record Mapping(
           if (access.attachment != 0) {
             var _ = fs.getattr(access.attachment);
           }
-          String current = VolumeIdentity.of(fs, VolumeName.parse(volume), !access.readOnly);
+          String current = VolumeIdentity.of(fs, VolumeRef.parse(volume), !access.readOnly);
           if (access.claim != 0) {
             return VolumeIdentity.continuesMovable(identity, current) && !claim(fs).isSuperseded();
           }

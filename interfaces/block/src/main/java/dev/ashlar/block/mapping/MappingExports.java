@@ -12,11 +12,11 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.internal.text.ShellWords;
-import dev.ashlar.volume.VolumeConnection;
-import dev.ashlar.volume.VolumeHost;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.idle.ChangeFeed;
+import dev.ashlar.volume.catalog.ChangeFeed;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.VolumeConnection;
+import dev.ashlar.volume.hosting.VolumeHost;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.nio.file.Path;
@@ -34,7 +34,7 @@ final class MappingExports implements Exports {
 
   private final MappingSet set;
   private final AshlarFileSystem fs;
-  private final Volumes volumes;
+  private final VolumeService volumes;
   private final VolumeHost host;
   private final ChangeFeed changes;
 
@@ -44,7 +44,7 @@ final class MappingExports implements Exports {
   /** By the name of each connected export. */
   private final Map<String, OperationObserver> observers = new ConcurrentHashMap<>();
 
-  MappingExports(MappingSet set, AshlarFileSystem fs, Volumes volumes, VolumeHost host) {
+  MappingExports(MappingSet set, AshlarFileSystem fs, VolumeService volumes, VolumeHost host) {
     this.volumes = volumes;
     this.set = set;
     this.fs = fs;
@@ -137,7 +137,7 @@ final class MappingExports implements Exports {
   }
 
   private VolumeConnection connect(Mapping mapping, String client) throws IOException {
-    VolumeName volume = VolumeName.parse(mapping.volume());
+    VolumeRef volume = VolumeRef.parse(mapping.volume());
     Mapping.Access access = mapping.access();
     if (access.readOnly()) {
       return host.connect(volume, true, client);

@@ -14,11 +14,11 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.replication.internal.DirectoryRecall;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.attachment.Recall;
+import dev.ashlar.volume.catalog.ChangeFeed;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
-import dev.ashlar.volume.idle.ChangeFeed;
+import dev.ashlar.volume.lease.Recall;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -44,9 +44,9 @@ final class MappingMonitor implements AutoCloseable {
   private static final Duration HOLD_CHECK_INTERVAL = PATIENCE.dividedBy(2);
 
   private final Mapping mapping;
-  private final VolumeName name;
+  private final VolumeRef name;
   private final AshlarFileSystem fs;
-  private final Volumes volumes;
+  private final VolumeService volumes;
   private final BlockDevice volume;
   private final ChangeFeed.Subscription changes;
 
@@ -67,13 +67,17 @@ final class MappingMonitor implements AutoCloseable {
   private Optional<String> answeredRecall;
 
   MappingMonitor(
-      Mapping mapping, AshlarFileSystem fs, Volumes volumes, BlockDevice volume, ChangeFeed feed)
+      Mapping mapping,
+      AshlarFileSystem fs,
+      VolumeService volumes,
+      BlockDevice volume,
+      ChangeFeed feed)
       throws AshlarException {
     this.mapping = mapping;
     this.fs = fs;
     this.volumes = volumes;
     this.volume = volume;
-    name = VolumeName.parse(mapping.volume());
+    name = VolumeRef.parse(mapping.volume());
     long inode = mapping.inode();
     frozenDirectory =
         SnapshotIds.isFrozen(inode) ? DirectoryRecall.directoryOf(fs, name.snapshot(), inode) : 0;

@@ -19,8 +19,8 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.volume.VolumeHost;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.hosting.VolumeHost;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -123,7 +123,8 @@ public final class MappingProcesses {
             + " (pid "
             + ProcessHandle.current().pid()
             + ")";
-    Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, process, settings.ioTimeout());
+    VolumeService volumes =
+        new VolumeService(fs, RealWorld.INSTANCE, process, settings.ioTimeout());
     VolumeHost host = new VolumeHost(volumes, settings.memoryBytes(), true);
     MappingExports exports = new MappingExports(set, fs, volumes, host);
     NbdServer server = NbdServer.start(set.gatewaySocket(), exports, NbdServer.STALL_TIMEOUT);

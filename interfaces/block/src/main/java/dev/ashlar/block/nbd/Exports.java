@@ -2,9 +2,9 @@ package dev.ashlar.block.nbd;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.volume.VolumeDiff;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.inspection.VolumeDiff;
 import java.net.SocketAddress;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

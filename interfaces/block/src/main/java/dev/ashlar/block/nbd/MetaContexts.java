@@ -1,9 +1,9 @@
 package dev.ashlar.block.nbd;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.VolumeDiff;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.MapComparison;
+import dev.ashlar.volume.inspection.VolumeDiff;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;

@@ -6,7 +6,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.security.PeerIdentity;
-import dev.ashlar.volume.VolumeDiff;
+import dev.ashlar.volume.inspection.VolumeDiff;
 import java.util.List;
 import java.util.function.Consumer;
 

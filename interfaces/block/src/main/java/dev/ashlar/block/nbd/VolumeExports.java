@@ -2,26 +2,26 @@ package dev.ashlar.block.nbd;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.volume.VolumeConnection;
-import dev.ashlar.volume.VolumeDiff;
-import dev.ashlar.volume.VolumeHost;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.VolumeConnection;
+import dev.ashlar.volume.hosting.VolumeHost;
+import dev.ashlar.volume.inspection.VolumeDiff;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.net.SocketAddress;
 import java.util.List;
 
 /** Exports every volume and snapshot of a cluster. A standby gateway holds nothing. */
 public final class VolumeExports implements Exports {
-  private final Volumes volumes;
+  private final VolumeService volumes;
   private final boolean readOnly;
   private final long memoryBytes;
   private final VolumeHost host;
 
-  public VolumeExports(Volumes volumes, boolean readOnly, long memoryBytes) {
+  public VolumeExports(VolumeService volumes, boolean readOnly, long memoryBytes) {
     this(volumes, readOnly, memoryBytes, CacheMode.WRITETHROUGH);
   }
 
-  public VolumeExports(Volumes volumes, boolean readOnly, long memoryBytes, CacheMode cache) {
+  public VolumeExports(VolumeService volumes, boolean readOnly, long memoryBytes, CacheMode cache) {
     this.volumes = volumes;
     this.readOnly = readOnly;
     this.memoryBytes = memoryBytes;
@@ -30,12 +30,12 @@ public final class VolumeExports implements Exports {
 
   @Override
   public List<String> names() throws AshlarException {
-    return volumes.names().stream().map(VolumeName::toString).toList();
+    return volumes.names().stream().map(VolumeRef::toString).toList();
   }
 
   @Override
   public Description describe(String export) throws AshlarException {
-    VolumeName name = parse(export);
+    VolumeRef name = parse(export);
     return new Description(volumes.info(name).sizeBytes(), isReadOnly(name));
   }
 
@@ -46,7 +46,7 @@ public final class VolumeExports implements Exports {
 
   @Override
   public Use open(String export, boolean readOnlyClient, String client) throws AshlarException {
-    VolumeName name = parse(export);
+    VolumeRef name = parse(export);
     VolumeConnection connection = host.connect(name, readOnlyClient || isReadOnly(name), client);
     return new Use(
         connection.device(), connection::close, connection.revoked(), connection::beforeChange);
@@ -66,8 +66,8 @@ public final class VolumeExports implements Exports {
 
   @Override
   public VolumeDiff changes(String export, String since) throws AshlarException {
-    VolumeName name = parse(export);
-    return host.diff(new VolumeName(name.volume(), since), name);
+    VolumeRef name = parse(export);
+    return host.diff(new VolumeRef(name.volume(), since), name);
   }
 
   @Override
@@ -85,15 +85,15 @@ public final class VolumeExports implements Exports {
     return host.takeFlushFailure();
   }
 
-  private static VolumeName parse(String export) throws AshlarException {
+  private static VolumeRef parse(String export) throws AshlarException {
     if (export.isEmpty()) {
       throw new AshlarException(
           ErrorCode.NOT_FOUND, "There is no default export; name a volume, as in nbd://HOST/NAME");
     }
-    return VolumeName.parse(export);
+    return VolumeRef.parse(export);
   }
 
-  private boolean isReadOnly(VolumeName name) {
+  private boolean isReadOnly(VolumeRef name) {
     return readOnly || name.isSnapshot();
   }
 }

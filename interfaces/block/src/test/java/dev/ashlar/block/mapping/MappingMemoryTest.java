@@ -27,8 +27,7 @@ class MappingMemoryTest {
     MappingSettings settings =
         new MappingSettings("host:1", "", Duration.ofMinutes(1), MappingSettings.parseMemory("1g"));
     assertEquals(settings, MappingSettings.parse(settings.arguments()));
-    List<String> command =
-        MappingProcesses.gatewayCommand(new MappingSet(Path.of("/set")), settings);
+    List<String> command = ProcessCommands.gateway(new MappingSet(Path.of("/set")), settings);
     assertEquals(Long.toString(1 << 30), command.getLast());
     assertTrue(command.contains("-Xmx4096m"), command.toString());
   }

@@ -9,7 +9,7 @@ import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorRequest;
-import dev.ashlar.volume.VolumeInfo;
+import dev.ashlar.volume.catalog.VolumeInfo;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -7,9 +7,9 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import dev.ashlar.protocol.message.HealthReport;
-import dev.ashlar.volume.VolumeInfo;
-import dev.ashlar.volume.VolumeName;
-import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.catalog.VolumeInfo;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -44,13 +44,13 @@ record VolumesView(
 
   static VolumesView read(ClusterReader reader, String after) throws AshlarException {
     AshlarFileSystem fs = reader.fs();
-    Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "console", TIMEOUT);
-    List<VolumeName> all =
+    VolumeService volumes = new VolumeService(fs, RealWorld.INSTANCE, "console", TIMEOUT);
+    List<VolumeRef> all =
         volumes.names().stream()
             .filter(name -> !name.isSnapshot())
-            .sorted(Comparator.comparing(VolumeName::volume))
+            .sorted(Comparator.comparing(VolumeRef::volume))
             .toList();
-    List<VolumeName> page =
+    List<VolumeRef> page =
         all.stream().filter(name -> name.volume().compareTo(after) > 0).limit(PAGE).toList();
     boolean last = page.isEmpty() || page.getLast().equals(all.getLast());
     HealthReport health = fs.admin().health();
@@ -62,7 +62,7 @@ record VolumesView(
         health.volumes());
   }
 
-  private static List<Row> describe(Volumes volumes, List<VolumeName> names)
+  private static List<Row> describe(VolumeService volumes, List<VolumeRef> names)
       throws AshlarException {
     List<Callable<VolumeInfo>> reads = new ArrayList<>();
     names.forEach(name -> reads.add(() -> volumes.info(name)));

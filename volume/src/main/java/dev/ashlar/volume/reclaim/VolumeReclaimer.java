@@ -1,0 +1,326 @@
+package dev.ashlar.volume.reclaim;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.concurrent.Deadline;
+import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MonitorRequest.VolumeBacklog;
+import dev.ashlar.volume.attachment.SharedLog;
+import dev.ashlar.volume.catalog.Catalog;
+import dev.ashlar.volume.engine.DefragmentationPass;
+import dev.ashlar.volume.engine.FreeSpace;
+import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.files.PinnedLog;
+import dev.ashlar.volume.keeper.StoreKeeper;
+import dev.ashlar.volume.lease.ClientRegistry;
+import dev.ashlar.volume.lease.LeaseAcquirer;
+import dev.ashlar.volume.lease.LeasedLog;
+import dev.ashlar.volume.lease.WriterRole;
+import dev.ashlar.volume.lifecycle.AbandonedLogs;
+import dev.ashlar.volume.lifecycle.KeptVolumes;
+import dev.ashlar.volume.lifecycle.SafetySnapshots;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Maintains the stores of snapshots, reclaims the garbage of detached volumes, and defragments
+ * them. The cluster runs one. For one thread.
+ *
+ * <p>It takes a lease only if there is work, and only for a slice of time. Every other writer
+ * breaks that lease.
+ */
+public final class VolumeReclaimer {
+  private static final Logger LOG = LoggerFactory.getLogger(VolumeReclaimer.class);
+  private static final Duration SLICE = Duration.ofSeconds(1);
+  private static final Duration MAX_ROUND = Duration.ofSeconds(3);
+
+  /** Longer than the interval at which a waiting writer asks for the lease. */
+  private static final Duration BUSY_PAUSE = Duration.ofMillis(400);
+
+  private static final Duration IDLE_PAUSE = Duration.ofSeconds(2);
+  private static final Duration IDLE_PAUSE_PER_VOLUME = Duration.ofMillis(3);
+  private static final long RETRY_NS = Duration.ofSeconds(20).toNanos();
+
+  private static final long MIN_GARBAGE_BYTES = 1 << 20;
+
+  /** The values that decide whether a volume needs cleaning. */
+  private record Inputs(
+      long logBytes, SharedLog.Bounds shared, long freePercent, boolean degraded) {}
+
+  private final Catalog catalog;
+  private final World world;
+  private final LeaseAcquirer leases;
+  private final VolumeCensus census;
+  private final StoreKeeper stores;
+  private final SafetySnapshots safety;
+  private final KeptVolumes kept;
+
+  // By inode.
+  private final Map<Long, Inputs> clean = new HashMap<>();
+  private final Map<Long, Long> dueNs = new HashMap<>();
+  private final Map<Long, DefragmentationPass> passes = new HashMap<>();
+
+  private boolean degraded;
+
+  public VolumeReclaimer(AshlarFileSystem fs, World world) {
+    this.world = world;
+    catalog = new Catalog(fs, world);
+    leases = new LeaseAcquirer(catalog, WriterRole.CLEANER);
+    census = new VolumeCensus(catalog);
+    safety = new SafetySnapshots(catalog);
+    kept = new KeptVolumes(catalog, leases);
+    stores = new StoreKeeper(fs, world, new DetachedVolumes(catalog, leases, census));
+  }
+
+  /** The sizes of all volumes as of the last round. */
+  public HealthReport.Provisioning totals() {
+    return census.totals(this::usedBytes);
+  }
+
+  /** Counts an overwrite twice until it has been absorbed. */
+  private long usedBytes(VolumeCensus.Entry entry) {
+    return Math.min(entry.sizeBytes, entry.usedBytes + stores.mappedBytes(entry.name.volume()));
+  }
+
+  /** How much the volumes on SSDs can still grow, as of the last round. */
+  public long unallocatedSsdBytes() {
+    return census.entries().stream()
+        .filter(entry -> Policy.parse(entry.file.policy()).ssd())
+        .mapToLong(entry -> entry.sizeBytes - usedBytes(entry))
+        .sum();
+  }
+
+  /** The volumes with snapshots that wait for this job, the longest delays first. */
+  public List<VolumeBacklog> backlogs() {
+    return stores.backlogs().stream()
+        .sorted(
+            Comparator.comparingLong(VolumeBacklog::slowedMs)
+                .thenComparingLong(VolumeBacklog::unabsorbedMs)
+                .reversed())
+        .toList();
+  }
+
+  /** The volumes that could not be read or cleaned at the last attempt. */
+  public Map<String, Exception> failures() {
+    Map<String, Exception> failures = stores.failures();
+    for (VolumeCensus.Entry entry : census.entries()) {
+      if (entry.failure != null) {
+        failures.put("volume " + entry.name, entry.failure);
+      }
+    }
+    return failures;
+  }
+
+  /**
+   * Works for a few seconds, or for one rewrite of fragments, and returns how long to pause before
+   * the next round.
+   */
+  public Duration round() throws AshlarException {
+    Attr directory = catalog.findDirectory().orElse(null);
+    List<MasterReply.Entry> listing = catalog.entries("");
+    boolean isCopy = !listing.isEmpty() && catalog.isCopy();
+    census.update(listing, !isCopy);
+    if (isCopy) {
+      stores.release();
+      return IDLE_PAUSE;
+    }
+    safety.expire(listing);
+    kept.expire(listing);
+    new AbandonedLogs(catalog).removeFrom(listing);
+    boolean busy = directory != null && stores.round(directory, listing);
+    var inodes = census.entries().stream().map(e -> e.file.inode()).collect(Collectors.toSet());
+    clean.keySet().retainAll(inodes);
+    dueNs.keySet().retainAll(inodes);
+    passes.keySet().retainAll(inodes);
+    long now = world.nanoTime();
+    List<VolumeCensus.Entry> candidates =
+        census.entries().stream()
+            .filter(entry -> entry.isAbandoned(now))
+            .filter(entry -> dueIn(entry, now) <= 0)
+            .sorted(Comparator.comparingLong(entry -> dueIn(entry, now)))
+            .toList();
+    degraded = !candidates.isEmpty() && catalog.redundancy.isDegraded();
+
+    Deadline deadline = new Deadline(world, MAX_ROUND);
+    for (VolumeCensus.Entry entry : candidates) {
+      busy |= deadline.expired() || visit(entry);
+    }
+    return busy ? BUSY_PAUSE : IDLE_PAUSE.plus(IDLE_PAUSE_PER_VOLUME.multipliedBy(inodes.size()));
+  }
+
+  private long dueIn(VolumeCensus.Entry entry, long now) {
+    Long due = dueNs.get(entry.file.inode());
+    return due == null ? Long.MIN_VALUE : due - now;
+  }
+
+  /** Returns whether there is more to do soon. */
+  private boolean visit(VolumeCensus.Entry entry) {
+    long inode = entry.file.inode();
+    DefragmentationPass pass =
+        passes.computeIfAbsent(
+            inode, _ -> new DefragmentationPass(world::nanoTime, catalog.defragmentation));
+    boolean starts =
+        !entry.base.hasStore()
+            && world.nanoTime() - entry.unleasedNs >= DefragmentationPass.QUIET_NS
+            && pass.startIfDue(entry.file.size(), entry.sizeBytes);
+    boolean searches = pass.isRunning() && !degraded && catalog.defragmentation.isAvailable();
+    if (!starts && !searches && entry.garbageBytes < MIN_GARBAGE_BYTES) {
+      return pass.isRunning() && !degraded;
+    }
+    entry.failure = null;
+    try {
+      if (starts) {
+        SharedLog shared = new SharedLog(catalog, inode);
+        shared.findClones(entry.name, entry.file.size());
+        entry.shared = shared.bounds(entry.name, true);
+      }
+      Policy policy = Policy.parse(entry.file.policy());
+      FreeSpace space = catalog.gauge.measure(policy);
+      long freePercent = 100 * space.freeBytes() / Math.max(1, space.capacityBytes());
+      Inputs inputs =
+          new Inputs(entry.file.size(), entry.shared, Math.min(5, freePercent), degraded);
+      if (!searches && inputs.equals(clean.get(inode))) {
+        return pass.isRunning() && !degraded;
+      }
+      VolumeConfig config =
+          VolumeConfig.standard(
+              world,
+              catalog.gauge.reserveBytes(policy),
+              () -> DetachedVolumes.MEMORY_BYTES,
+              () -> {});
+      // While clients read it, a volume may keep as much garbage as an attached one. So it may
+      // during a pass, which would rewrite most of the cleaner's copies.
+      boolean unused =
+          !pass.isRunning() && new ClientRegistry(catalog).writableClient(inode).isEmpty();
+      long beganNs = world.nanoTime();
+      switch (findWork(entry, config, space, unused, pass)) {
+        case CLEAN -> {
+          slice(entry, config, space, unused, (volume, _) -> clean(volume));
+          pass.noteCleaned(beganNs);
+        }
+        case DEFRAGMENT -> slice(entry, config, space, unused, pass::work);
+        case NONE -> {
+          if (unused || pass.isRunning()) {
+            clean.put(inode, inputs);
+          } else {
+            dueNs.put(inode, world.nanoTime() + RETRY_NS);
+            clean.remove(inode);
+          }
+          return pass.isRunning() && !degraded;
+        }
+      }
+      dueNs.put(inode, world.nanoTime());
+      return true;
+    } catch (AshlarException | RuntimeException e) {
+      LOG.debug("Cleaning volume {} stopped: {}", entry.name, e.getMessage());
+      ErrorCode code = e instanceof AshlarException known ? known.code() : ErrorCode.INTERNAL;
+      entry.failure = code == ErrorCode.LEASE_LOST ? null : e; // a gateway cleans it now
+      // Data that is lost returns with its disks.
+      boolean permanent = code == ErrorCode.TOO_LARGE || code == ErrorCode.INTERNAL;
+      dueNs.put(inode, world.nanoTime() + (permanent ? VolumeCensus.ABANDONED_NS : RETRY_NS));
+      return false;
+    }
+  }
+
+  private enum Work {
+    CLEAN,
+    DEFRAGMENT,
+    NONE
+  }
+
+  private interface Step {
+    void run(Volume volume, Calls.Call<Boolean, AshlarException> proceed) throws AshlarException;
+  }
+
+  private Work findWork(
+      VolumeCensus.Entry entry,
+      VolumeConfig config,
+      FreeSpace space,
+      boolean unused,
+      DefragmentationPass pass)
+      throws AshlarException {
+    try (PinnedLog log = catalog.pin(entry.name, entry.file.inode())) {
+      Volume volume = Volume.openReadOnly(log, config, DetachedVolumes.MAX_REPLAY_BYTES);
+      if (unused) {
+        volume.markDetached();
+      }
+      volume.setFreeSpace(space);
+      volume.setDegraded(degraded);
+      volume.setClonedLogBytes(entry.shared.keptBytes());
+      long shared = entry.shared.sharedBytes();
+      if (log.size() != entry.file.size()) {
+        return Work.NONE;
+      }
+      if (entry.garbageBytes >= MIN_GARBAGE_BYTES && volume.needsCleaning(shared)) {
+        return Work.CLEAN;
+      }
+      return !degraded && pass.search(volume, shared) ? Work.DEFRAGMENT : Work.NONE;
+    }
+  }
+
+  private void clean(Volume volume) throws AshlarException {
+    Deadline deadline = new Deadline(world, SLICE);
+    // Finish the current segment even after the deadline, or the next slice would restart it.
+    boolean more = true;
+    while (more && (!deadline.expired() || volume.isCopying())) {
+      more = volume.clean(true);
+    }
+  }
+
+  private void slice(
+      VolumeCensus.Entry entry, VolumeConfig config, FreeSpace space, boolean unused, Step step)
+      throws AshlarException {
+    Optional<LeasedLog> lease = leases.tryAcquire(entry.name, entry.file.inode());
+    if (lease.isEmpty()) {
+      throw new AshlarException(ErrorCode.LEASE_LOST, "It has been attached");
+    }
+    try (LeasedLog log = lease.get()) {
+      long before = log.size();
+      if (before != entry.file.size()) { // its replay has not been tried within the memory limit
+        throw new AshlarException(ErrorCode.RETRY, "It has been written");
+      }
+      Volume volume = Volume.open(log, config);
+      if (unused) {
+        volume.markDetached();
+      }
+      volume.setFreeSpace(space);
+      volume.setDegraded(degraded);
+      requireUndisturbed(entry, log);
+      entry.shared.applyTo(volume);
+      step.run(
+          volume,
+          () -> {
+            requireUndisturbed(entry, log);
+            return !catalog.redundancy.isDegraded();
+          });
+      volume.checkpoint();
+      log.endChunk();
+      if (log.size() == before) {
+        throw new AshlarException(ErrorCode.DATA_LOST, "Its garbage is in unreadable segments");
+      }
+    }
+  }
+
+  private void requireUndisturbed(VolumeCensus.Entry entry, LeasedLog log) throws AshlarException {
+    log.checkLease();
+    SharedLog.Bounds shared = new SharedLog(catalog, log.inode()).bounds(entry.name, false);
+    if (!shared.equals(entry.shared)) {
+      entry.shared = shared;
+      throw new AshlarException(ErrorCode.LEASE_LOST, "Its snapshots or clones have changed");
+    }
+  }
+}
