@@ -8,7 +8,6 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
@@ -89,7 +88,7 @@ public record BackupCommands(Changes c) {
   }
 
   private void release(long backup) {
-    c.requireLevel(OldLevel.PIN_RELEASES, "Recording the release of a pin");
+
     find(backup)
         .ifPresent(pin -> {
           c.put(Table.PIN_RELEASE.key(), pin.releasedAt(c.nowNs()));

@@ -3,7 +3,6 @@ package dev.ashlar.master.state;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
@@ -91,10 +90,8 @@ record ClusterCommands(Changes c) {
     for (long disk : m.removed()) {
       c.delete(Table.DISK_LEDGER.key(disk));
       c.delete(Table.DISK_REPAIRS.key(disk));
-      if (c.has(OldLevel.DISK_RECORDS)) {
-        c.delete(Table.DISK_ERRORS.key(disk));
-        c.delete(Table.SMART_ACCEPTANCES.key(disk));
-      }
+      c.delete(Table.DISK_ERRORS.key(disk));
+      c.delete(Table.SMART_ACCEPTANCES.key(disk));
     }
   }
 

@@ -3,7 +3,6 @@ package dev.ashlar.master.state;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
@@ -23,7 +22,7 @@ public record HistoryTable(Tables tables) {
    * A point in the history, as stored on the disks.
    *
    * @param checkpoint count of this leader's checkpoints; 0 at feature level 1, which has none
-   * @param groupChanges grows whenever a placement group changes; used at feature level 1 only
+   * @param groupChanges grows whenever a placement group changes; only release 0.1.0 counted it
    * @param group a hash of the id of the leader's Raft group; 0 before 0.7.0
    * @param timeline the leader's {@link RecoveryRow#firstChunk}; 0 before 0.7.0
    */
@@ -106,7 +105,7 @@ public record HistoryTable(Tables tables) {
     }
     return stamp.nextChunk <= tables.cluster().nextChunk()
         && stamp.checkpoint <= checkpoints(stamp.leader)
-        && (tables.level() > OldLevel.INITIAL || stamp.groupChanges <= groupChanges());
+        && (stamp.groupChanges == 0 || stamp.groupChanges <= groupChanges());
   }
 
   /**

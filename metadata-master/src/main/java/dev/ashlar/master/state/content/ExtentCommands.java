@@ -119,8 +119,7 @@ public final class ExtentCommands {
       return new MasterReply.AttrReply(old);
     }
     leases.requireIdle(m.inode());
-    if (c.level() >= OldLevel.SNAPSHOT_LOCKS
-        && Inodes.policy(policy).m() < Inodes.policy(old.policy()).m()) {
+    if (Inodes.policy(policy).m() < Inodes.policy(old.policy()).m()) {
       ProtectionGuard.requireLowerParityAllowed(c, m.inode());
       ObjectLocks.requireUnlocked(c, m.inode());
       new StoreGuard(c).requireWritable(m.inode());

@@ -3,7 +3,6 @@ package dev.ashlar.master.state.content;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Quotas;
@@ -39,7 +38,7 @@ public record Parts(Changes c) {
   }
 
   static boolean isKept(Tables t, long inode) {
-    return t.level() >= OldLevel.RESUMED_UPLOADS && t.bytes(Table.PARTS.key(inode)) != null;
+    return t.bytes(Table.PARTS.key(inode)) != null;
   }
 
   MasterReply keep(long client, ExtentCommand.KeepPart m) {

@@ -6,7 +6,6 @@ import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.ExtentRows.MapTotals;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
@@ -79,10 +78,7 @@ public record ExtentView(Tables t) {
           Inodes.path(t, inode)
               + ": version "
               + version
-              + " is no longer available because the file was changed or removed: open it again"
-              + (t.level() < OldLevel.EXTENTS
-                  ? " (after 'ashlar upgrade', readers keep the version they opened)"
-                  : ""));
+              + " is no longer available because the file was changed or removed: open it again");
     }
   }
 

@@ -50,13 +50,12 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Translates the commands that {@link CommitFiles} replaced, which old clients send at any level.
- * The code of that command publishes them. Those of level 1 have checks of their own, because their
+ * Translates the commands that {@link CommitFiles} replaced, which old log entries contain. The
+ * code of that command publishes them. Those of level 1 have checks of their own, because their
  * refusals and the order of those must never change.
  */
 public record OldCommits(Changes c, DirectoryEntries names, long client, FileCommits commits) {
   public MasterReply commit(ExtentCommand.CommitExtents m) {
-    c.requireLevel(OldLevel.EXTENTS, "Overwriting, cloning or re-encoding a file");
     Leased target = new Leased(m.inode(), m.epoch(), m.baseVersion(), m.release());
     File file = new File(target, m.edits(), m.size(), m.modifiedNs(), FileNamer.nameOf(m.link()));
     return commits.commitFile(
@@ -65,7 +64,6 @@ public record OldCommits(Changes c, DirectoryEntries names, long client, FileCom
   }
 
   public MasterReply commit(PosixCommand.CommitSmallFiles m) {
-    c.requireLevel(OldLevel.EXTENTS, "Sharing, locking or watching files");
     List<File> files = m.files().stream().map(file -> file(file, m.chunk().index())).toList();
     return commits.commitPack(
         new CommitFiles(m.inode(), m.epoch(), 0, List.of(m.chunk()), files, m.next()),

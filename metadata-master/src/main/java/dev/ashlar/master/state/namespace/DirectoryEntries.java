@@ -205,8 +205,7 @@ public final class DirectoryEntries {
     InodeRow row = Inodes.existing(c, directory);
     Attr a = row.attr();
     // Reset a directory's ctime from a clock that was ahead. Clients order a file's states by it.
-    if (c.level() >= OldLevel.CLOCK_RECOVERY
-        && a.changedNs() - c.cluster().timeNs() > Changes.MAX_SKEW_NS) {
+    if (a.changedNs() - c.cluster().timeNs() > Changes.MAX_SKEW_NS) {
       a = Attrs.content(a, a.size(), a.version(), a.modifiedNs(), 0);
     }
     c.putAttr(row, Attrs.entries(a, entries, links, c.nowNs()));

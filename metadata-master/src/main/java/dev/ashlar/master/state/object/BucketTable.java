@@ -154,18 +154,17 @@ public final class BucketTable {
 
   /** Call before a directory is deleted. */
   public static void removed(Changes c, long directory) {
-    if (c.level() >= OldLevel.OBJECT_VERSIONS && c.bytes(Table.LIFECYCLES.key(directory)) != null) {
+    if (c.bytes(Table.LIFECYCLES.key(directory)) != null) {
       c.delete(Table.LIFECYCLES.key(directory));
     }
-    if (c.has(OldLevel.OBJECT_VERSIONS) && lock(c, directory) != null) {
+    if (lock(c, directory) != null) {
       ancestors(c, directory).forEach(at -> c.delete(Table.LOCK_BUCKETS.key(at, directory)));
     }
   }
 
   /** Whether a directory is in or above a bucket with object lock. */
   public static boolean mayHaveLocks(Tables t, long directory) {
-    return t.level() >= OldLevel.OBJECT_VERSIONS
-        && (hasLockBelow(t, directory) || hasLockAbove(t, directory));
+    return hasLockBelow(t, directory) || hasLockAbove(t, directory);
   }
 
   /** Refuses a rename that would change the keys or the bucket of locked objects. */

@@ -42,10 +42,7 @@ public final class ObjectLocks {
   private ObjectLocks() {}
 
   private static Row row(Tables t, long inode) {
-    byte[] value =
-        t.level() < OldLevel.OBJECT_VERSIONS
-            ? null
-            : t.bytes(Inodes.xattrKey(inode, ObjectLock.XATTR));
+    byte[] value = t.bytes(Inodes.xattrKey(inode, ObjectLock.XATTR));
     if (value == null) {
       return NONE;
     }

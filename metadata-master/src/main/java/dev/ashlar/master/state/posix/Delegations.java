@@ -8,7 +8,6 @@ import dev.ashlar.master.state.object.VersionedKey;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Quotas;
@@ -199,7 +198,7 @@ public final class Delegations {
    */
   public @Nullable ErrorReply clearWay(
       long client, Consumer<CommandTargets> declared, boolean permitted) {
-    if (!c.has(OldLevel.DELEGATIONS) || !any(c)) {
+    if (!any(c)) {
       return null;
     }
     CommandTargets targets = CommandTargets.of(c, declared);

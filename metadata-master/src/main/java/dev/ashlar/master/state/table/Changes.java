@@ -234,9 +234,6 @@ public final class Changes extends Tables {
   }
 
   private void flushUsage() {
-    if (!has(OldLevel.QUOTAS)) {
-      return;
-    }
     Set<Long> changed = new LinkedHashSet<>(inodes.keySet());
     changed.addAll(fileMaps.inodes());
     changed.addAll(pendingCharges.keySet());

@@ -140,8 +140,7 @@ public final class ChunkChanges {
   }
 
   private boolean keepForBackup(ChunkRow row) {
-    ChunkEntry old =
-        c.has(OldLevel.PINNED_BACKUPS) ? c.stored().chunkEntry(row.group(), row.chunk()) : null;
+    ChunkEntry old = c.stored().chunkEntry(row.group(), row.chunk());
     if (old == null || old.row() == null) {
       return false;
     }

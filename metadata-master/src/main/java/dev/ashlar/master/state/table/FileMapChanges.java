@@ -77,7 +77,7 @@ public final class FileMapChanges {
     if (file == null) {
       c.setMember(Table.DELETED_FILES.key(inode), map != null);
     }
-    if (!created && c.has(OldLevel.QUOTAS) && UsageLedger.cursor(c) != 0) {
+    if (!created && UsageLedger.cursor(c) != 0) {
       byte[] key = Table.REWRITTEN_FILES.key(inode);
       if (c.hasRetiredExtents(inode) || Origin.replaced(c, inode) != null) {
         txn.put(

@@ -231,9 +231,7 @@ public final class Inodes {
     if (c.level() >= OldLevel.OBJECTS) {
       c.delete(xattrKey(inode, ObjectCommand.DIGEST));
     }
-    if (c.level() >= OldLevel.OBJECT_VERSIONS) {
-      c.delete(xattrKey(inode, ObjectCommand.CONTENT_VERSION));
-    }
+    c.delete(xattrKey(inode, ObjectCommand.CONTENT_VERSION));
   }
 
   public static byte[] xattrKey(long inode, String name) {

@@ -42,8 +42,7 @@ final class UsageUpdate {
     }
     UsageUpdate update = new UsageUpdate(c);
     boolean anyPending =
-        c.level() >= OldLevel.PENDING_USAGE
-            && !(c.pendingCharges().isEmpty() && c.keys(Table.PENDING_CHARGES.key(), 1).isEmpty());
+        !(c.pendingCharges().isEmpty() && c.keys(Table.PENDING_CHARGES.key(), 1).isEmpty());
     for (long inode : changed) {
       InodeRow old = inode < firstNew ? c.stored().inode(inode) : null;
       InodeRow row = c.inode(inode);

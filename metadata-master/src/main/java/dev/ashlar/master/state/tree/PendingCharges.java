@@ -137,7 +137,7 @@ public record PendingCharges(Changes c) {
 
   /** Ends the reservation of a file. */
   public void release(long inode) {
-    PendingCharge old = c.level() >= OldLevel.PENDING_USAGE ? PendingCharge.of(c, inode) : null;
+    PendingCharge old = PendingCharge.of(c, inode);
     InodeRow file = old == null ? null : c.inode(inode);
     if (old != null && file != null) {
       c.pendingCharges().put(inode, old.reserving(0, replacedAfterCommit(file, old)));

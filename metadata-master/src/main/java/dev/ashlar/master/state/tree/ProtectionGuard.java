@@ -219,7 +219,7 @@ public final class ProtectionGuard {
    */
   public static void requireChangeable(Changes c, long parent, String name) {
     requireSnapshotsIntact(c, parent, name);
-    EntryRow entry = c.level() < OldLevel.OBJECT_VERSIONS ? null : c.entry(parent, name);
+    EntryRow entry = c.entry(parent, name);
     if (entry != null) {
       ObjectLocks.requireUnlocked(c, entry.inode());
     }

@@ -6,7 +6,6 @@ import dev.ashlar.master.state.posix.LockTable;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.ReplicaRow;
@@ -42,7 +41,7 @@ import org.jspecify.annotations.Nullable;
 public record ReplicaGuard(Changes c) {
   /** False in a cluster that only has sources, which spares its commands the walk to the root. */
   private boolean applies() {
-    return c.has(OldLevel.REPLICA_ROLES) && !c.keys(Table.REPLICAS.key(), 1).isEmpty();
+    return !c.keys(Table.REPLICAS.key(), 1).isEmpty();
   }
 
   /**

@@ -53,7 +53,7 @@ public record ReplicaRoles(Changes c) {
 
   void released(Target snapshot, String holder) {
     Subject subject = Subject.of(snapshot);
-    ReplicaRow row = applies() ? ReplicaRow.of(c, subject) : ReplicaRow.NONE;
+    ReplicaRow row = ReplicaRow.of(c, subject);
     if (row.round().equals(snapshot.name()) && row.holder().equals(holder)) {
       row.withoutRole().store(c, subject);
     }

@@ -3,7 +3,6 @@ package dev.ashlar.master.state.tree;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
@@ -45,18 +44,14 @@ public record SafetySnapshots(Changes c) {
 
   /** Those of the whole cluster, the oldest first. */
   public static List<Row> all(Tables t) {
-    return rows(t, Table.SAFETY_SNAPSHOTS.key()).stream()
+    return t.rows(Row.class, Table.SAFETY_SNAPSHOTS.key()).stream()
         .sorted(Comparator.comparingLong(Row::id))
         .toList();
   }
 
   /** Those of one directory, the oldest first. */
   public static List<Row> of(Tables t, long directory) {
-    return rows(t, Table.SAFETY_SNAPSHOTS.key(directory));
-  }
-
-  private static List<Row> rows(Tables t, byte[] prefix) {
-    return t.level() < OldLevel.SAFETY_SNAPSHOTS ? List.of() : t.rows(Row.class, prefix);
+    return t.rows(Row.class, Table.SAFETY_SNAPSHOTS.key(directory));
   }
 
   /** The data that only safety snapshots keep, as far as it has been counted. */
@@ -65,7 +60,7 @@ public record SafetySnapshots(Changes c) {
   }
 
   public static boolean includes(Tables t, SnapshotRow snapshot) {
-    return t.level() >= OldLevel.SAFETY_SNAPSHOTS && t.bytes(key(snapshot)) != null;
+    return t.bytes(key(snapshot)) != null;
   }
 
   private static byte[] key(SnapshotRow snapshot) {

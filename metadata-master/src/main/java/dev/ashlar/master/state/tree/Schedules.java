@@ -99,8 +99,7 @@ public final class Schedules {
     int keep = m.keep();
     if (old == null || !old.appliesTo(c, m.directory(), m.volume())) {
       // A 0.4.0 client renames a volume by setting the schedule that it listed under the old name.
-      long file =
-          c.level() < OldLevel.SCHEDULE_RETENTION ? 0 : inodeOf(c, m.directory(), m.volume());
+      long file = inodeOf(c, m.directory(), m.volume());
       old =
           file == 0
               ? null
@@ -194,10 +193,7 @@ public final class Schedules {
    */
   public static void beforeRename(
       Changes c, long directory, String name, long replaced, long file) {
-    Row row =
-        c.level() < OldLevel.SCHEDULE_RETENTION
-            ? null
-            : c.get(Row.class, Table.SCHEDULES.key(directory, name));
+    Row row = c.get(Row.class, Table.SCHEDULES.key(directory, name));
     if (row != null
         && row.volumeFile != 0
         && (replaced == 0 ? hasSnapshots(c, directory, name) : replaced == row.volumeFile)) {

@@ -4,7 +4,6 @@ import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.ReadMeter;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Subtree;
@@ -57,8 +56,7 @@ public final class SnapshotFence {
   }
 
   private static boolean isFromTheFuture(Changes c, Row fence) {
-    return c.level() >= OldLevel.CLOCK_RECOVERY
-        && fence.untilNs - c.cluster().timeNs() > Changes.MAX_SKEW_NS;
+    return fence.untilNs - c.cluster().timeNs() > Changes.MAX_SKEW_NS;
   }
 
   private static boolean mayContain(Subtree tree, long inode) {

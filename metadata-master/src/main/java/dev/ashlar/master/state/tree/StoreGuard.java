@@ -3,7 +3,6 @@ package dev.ashlar.master.state.tree;
 import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
@@ -37,7 +36,7 @@ public final class StoreGuard {
   }
 
   private boolean applies() {
-    return c.has(OldLevel.VOLUME_STORES) && c.lacksRole(IdentityRole.MASTER);
+    return c.lacksRole(IdentityRole.MASTER);
   }
 
   /** Checks what a command changes besides content and entries. */
@@ -65,21 +64,18 @@ public final class StoreGuard {
   }
 
   private void requireNameable(long parent, String name, long newParent, String newName) {
-    EntryRow moved = isGuarded(newParent) ? Inodes.entryIfValid(c, parent, name) : null;
+    EntryRow moved =
+        Quotas.isVolumeDirectory(c, newParent) ? Inodes.entryIfValid(c, parent, name) : null;
     if (moved != null) {
       requireNameable(moved.inode(), newParent, newName);
     }
   }
 
   private void requireNameable(long inode, long parent, String name) {
-    if (isGuarded(parent)) {
+    if (Quotas.isVolumeDirectory(c, parent)) {
       requireSettled(inode, parent, name);
       requireSameStore(inode, parent, name);
     }
-  }
-
-  private boolean isGuarded(long directory) {
-    return c.has(OldLevel.VOLUME_STORES) && Quotas.isVolumeDirectory(c, directory);
   }
 
   /** The job would change a file as a master, if it took it for a log or for another store's. */

@@ -3,7 +3,6 @@ package dev.ashlar.master.state.tree;
 import dev.ashlar.master.state.object.ArchiveGuard;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
@@ -59,7 +58,7 @@ public final class TreeGuard {
 
   /** Runs the checks of a command, once the usage ledger knows the quotas and the depths. */
   public void check(Consumer<TreeGuard> checks) {
-    if (c.has(OldLevel.QUOTAS) && UsageLedger.cursor(c) != 0) {
+    if (UsageLedger.cursor(c) != 0) {
       checks.accept(this);
     }
   }
