@@ -1,8 +1,8 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.backup.ScratchStores;
+import dev.ashlar.master.leader.content.Migrator;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.migration.Migrator;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterIdentity;

@@ -13,6 +13,8 @@ import dev.ashlar.master.state.content.Parts;
 import dev.ashlar.master.state.content.WriterCommands;
 import dev.ashlar.master.state.extent.Reclamation;
 import dev.ashlar.master.state.migration.Level1;
+import dev.ashlar.master.state.migration.LevelRaise;
+import dev.ashlar.master.state.migration.OldClones;
 import dev.ashlar.master.state.migration.OldCommits;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
@@ -26,14 +28,12 @@ import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.posix.PosixCommands;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.state.tree.ProtectionCommands;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.ReplicaGuard;
-import dev.ashlar.master.state.tree.ReplicaRoles;
 import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.master.state.tree.SnapshotSets;
@@ -138,7 +138,7 @@ public final class MetadataState {
     } catch (Refusal refusal) {
       changes.rollBack();
       changes = begin.get();
-      reply = refusal.reply(changes);
+      reply = changes.reply(refusal);
     }
     changes.accept();
     after.accept(changes, reply);
@@ -180,6 +180,8 @@ public final class MetadataState {
           case Command.ReleaseLease m -> writers.release(client, m);
           case Command.BreakLease m -> writers.breakLease(m);
           case Command.Truncate m -> writers.truncate(client, m);
+          case ExtentCommand.CloneRange m when OldClones.applies(c) ->
+              OldClones.apply(c, client, m);
           case ExtentCommand.Freeze m -> new Freezing(c, names).freeze(m);
           case ExtentCommand.ReplaceSnapshot m -> new Freezing(c, names).replace(m);
           case ExtentCommand.UnlinkStoreFiles m -> namespace.unlinkStoreFiles(m);
@@ -221,14 +223,6 @@ public final class MetadataState {
             });
   }
 
-  private static void raiseLevel(Changes c, int level) {
-    boolean hadRoles = c.has(OldLevel.REPLICA_ROLES);
-    c.raiseLevel(level);
-    if (!hadRoles && c.has(OldLevel.REPLICA_ROLES)) {
-      new ReplicaRoles(c).adopt();
-    }
-  }
-
   private static Message applyLeaderCommand(Changes c, LogCommand command) {
     ClusterCommands cluster = new ClusterCommands(c);
     GroupCommands groups = new GroupCommands(c);
@@ -237,7 +231,7 @@ public final class MetadataState {
           throw new IllegalArgumentException("A client's command is not one of the leader's own");
       case LogCommand.InitCluster m -> cluster.init(m);
       case ContentLogCommand.InitAtLevel m -> cluster.init(m);
-      case ContentLogCommand.RaiseLevel m -> raiseLevel(c, m.level());
+      case ContentLogCommand.RaiseLevel m -> LevelRaise.apply(c, m.level());
       case ContentLogCommand.Migrate m -> new Level1(c).migrateStep(m.rows());
       case ContentLogCommand.ReclaimExtents m -> m.batches().forEach(new Reclamation(c)::reclaim);
       case ContentLogCommand.PurgeFiles m -> new Reclamation(c).purge(m.inodes());

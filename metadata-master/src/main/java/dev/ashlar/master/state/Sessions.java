@@ -12,7 +12,6 @@ import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Rows.SessionRow;
 import dev.ashlar.master.state.table.Tables;
@@ -184,7 +183,7 @@ final class Sessions {
 
   /** Deletes acknowledged replies. Any beyond the limit go with later commands or the session. */
   private static void forget(Changes c, long client, long below) {
-    int limit = c.has(OldLevel.ENTRY_BUDGET) ? MAX_FORGOTTEN : Integer.MAX_VALUE;
+    int limit = c.limit(MAX_FORGOTTEN);
     c.keysBetween(Table.REPLIES.key(client), Table.REPLIES.key(client, below), limit)
         .forEach(c::delete);
   }

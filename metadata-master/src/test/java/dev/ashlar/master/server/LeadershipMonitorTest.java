@@ -1,8 +1,8 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.master.leader.LeadershipMonitor;
+import dev.ashlar.master.leader.content.Migrator;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.migration.Migrator;
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.FeatureLevel;

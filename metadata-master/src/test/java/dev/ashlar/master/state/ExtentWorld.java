@@ -5,10 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.leader.content.ReclaimPlanner;
 import dev.ashlar.master.leader.lease.ReadPins;
-import dev.ashlar.master.migration.Migration;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.query.ExtentQueries;
+import dev.ashlar.master.state.migration.Migration;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.KeyValueStore;

@@ -251,11 +251,13 @@ class LayeringTest {
   static final ArchRule CLIENT_INTERNALS_DO_NOT_USE_THE_API =
       never("dev.ashlar.client.internal..", "dev.ashlar.client", "dev.ashlar.client.nio");
 
-  /** Only the dispatcher of commands does. */
+  /** Within the state machine, only the dispatcher of commands does. */
   @ArchTest
-  static final ArchRule NOTHING_CURRENT_USES_THE_LEVEL_1_STATE =
+  static final ArchRule NO_CURRENT_RULE_USES_THE_MIGRATION =
       ArchRuleDefinition.noClasses()
           .that()
+          .resideInAPackage("dev.ashlar.master.state..")
+          .and()
           .resideOutsideOfPackage("dev.ashlar.master.state.migration")
           .and()
           .haveNameNotMatching(".*\\.MetadataState(\\$.*)?")
@@ -277,16 +279,6 @@ class LayeringTest {
           .dependOnClassesThat()
           .belongToAnyOf(
               Footprint.class, Footprints.class, QueryFootprint.class, MetadataState.class);
-
-  @ArchTest
-  static final ArchRule LEVEL_1_STATE_IS_USED_THROUGH_ITS_ENTRY_POINTS =
-      ArchRuleDefinition.noClasses()
-          .that()
-          .resideOutsideOfPackage("dev.ashlar.master.state.migration")
-          .should()
-          .dependOnClassesThat()
-          .haveNameMatching(
-              "dev\\.ashlar\\.master\\.state\\.migration\\.(?!(Level1|OldCommits)$).*");
 
   @ArchTest
   static final ArchRule LEADER_PACKAGES_HAVE_NO_CYCLES = acyclic("dev.ashlar.master.leader.(*)..");

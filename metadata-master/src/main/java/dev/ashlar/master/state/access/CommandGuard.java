@@ -5,7 +5,6 @@ import dev.ashlar.master.state.object.VersionPlace;
 import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
@@ -152,7 +151,7 @@ public final class CommandGuard {
             m.hold(), newInodes.assignOwner(m.file()), m.dropped());
       }
       case PosixCommand.MakeSpecial m -> {
-        makeSpecial(m.node(), m.rdev());
+        entries.createSpecial(m.node(), m.rdev());
         return new PosixCommand.MakeSpecial(newInodes.assignOwner(m.node()), m.rdev());
       }
       case Command.Symlink m -> {
@@ -341,15 +340,6 @@ public final class CommandGuard {
     InodeRow existing = entries.lookup(m.parent(), m.name());
     if (existing != null && !m.exclusive()) {
       permissions.require(existing.attr().inode(), Mode.WRITE);
-    }
-  }
-
-  private void makeSpecial(Command.Mknod node, long rdev) {
-    NodeType type = NodeType.ofMode(node.mode());
-    entries.create(node.parent(), node.name(), type);
-    boolean whiteout = type == NodeType.CHARACTER_DEVICE && rdev == 0 && c.has(OldLevel.WHITEOUTS);
-    if (type.isDevice() && !whiteout && caller.uid() != 0) {
-      throw permissions.denied(node.name(), "only the superuser can create a device");
     }
   }
 

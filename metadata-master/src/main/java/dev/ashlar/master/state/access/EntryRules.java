@@ -38,6 +38,16 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
     }
   }
 
+  void createSpecial(Command.Mknod node, long rdev) {
+    NodeType type = NodeType.ofMode(node.mode());
+    create(node.parent(), node.name(), type);
+    boolean whiteout =
+        type == NodeType.CHARACTER_DEVICE && rdev == 0 && t.level() >= OldLevel.WHITEOUTS;
+    if (type.isDevice() && !whiteout && caller.uid() != 0) {
+      throw permissions.denied(node.name(), "only the superuser can create a device");
+    }
+  }
+
   /** Refuses to give a reserved name to anything new. */
   void requireOutsideStores(long parent, String name) {
     if (new StoreNames(t).isReserved(parent, name)) {

@@ -2,7 +2,6 @@ package dev.ashlar.master.state.access;
 
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -26,9 +25,7 @@ public final class Grants {
   }
 
   static void add(Changes c, byte[] key, long client, int rights) {
-    if (c.level() >= OldLevel.POSIX_PERMISSIONS) {
-      c.put(key, new Grant(client, rights | rights(c, key)));
-    }
+    c.put(key, new Grant(client, rights | rights(c, key)));
   }
 
   static int rights(Tables t, byte[] key) {

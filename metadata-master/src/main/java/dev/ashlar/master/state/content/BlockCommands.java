@@ -9,7 +9,6 @@ import dev.ashlar.master.state.table.DiskLedgerRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.LossRow;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkOwner;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
@@ -54,7 +53,7 @@ public record BlockCommands(Changes c) {
     List<DiskBlock> news = new ArrayList<>();
     Map<Long, Long> repairs = new TreeMap<>();
     for (DiskBlock block : blocks) {
-      if (change(block, false) && c.has(OldLevel.DISK_LEDGER)) {
+      if (change(block, false)) {
         repairs.merge(block.disk(), 1L, Long::sum);
         news.add(block);
       }

@@ -7,17 +7,13 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Origin;
-import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.Quotas;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
-import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
 import dev.ashlar.protocol.message.ExtentReply.Cloned;
 import dev.ashlar.protocol.message.MasterReply;
@@ -25,18 +21,21 @@ import java.util.List;
 
 /** Applies a {@link CloneRange}: a file range comes to share the chunks of a source range. */
 public record Cloning(Changes c, CloneRange m) {
-  /** Below level 4, the extents in one step of a clone that need not be atomic. */
-  private static final int LEVEL_2_STEP = 2_048;
 
-  MasterReply apply(long client) {
+  /** Validates the command, and returns the version of the source that it reads. */
+  public long check(long client) {
     new LeaseTable(c).require(m.inode(), m.epoch(), client);
     InodeRow file = Inodes.file(c, m.inode());
     ExtentEdits.requireRange(m.offset(), m.length());
     ExtentEdits.requireRange(m.sourceOffset(), m.length());
     ExtentEdits.requireSize(file.attr(), m.offset() + m.length());
-    long version =
-        new ExtentView(SnapshotIds.isFrozen(m.source()) ? c.stored() : c)
-            .readable(m.source(), m.sourceVersion());
+    return new ExtentView(SnapshotIds.isFrozen(m.source()) ? c.stored() : c)
+        .readable(m.source(), m.sourceVersion());
+  }
+
+  MasterReply apply(long client) {
+    long version = check(client);
+    InodeRow file = Inodes.file(c, m.inode());
     Origin origin = Origin.of(c, source(), version);
     if (origin != null) {
       CloneRange direct =
@@ -63,8 +62,8 @@ public record Cloning(Changes c, CloneRange m) {
                       m.offset(),
                       Math.min(file.attr().size(), m.offset() + m.length())));
     }
-    if (!c.has(OldLevel.ENTRY_BUDGET) || m.length() == 0) {
-      return copy(file, unboundedPage(version));
+    if (m.length() == 0) {
+      return new Cloned(file.attr(), 0);
     }
     long end = m.atomic() ? m.sourceOffset() + m.length() : prefixEnd();
     Continuation.ContentChange change = ContentChanges.of(m, file.attr(), end - m.sourceOffset());
@@ -113,22 +112,8 @@ public record Cloning(Changes c, CloneRange m) {
     return first.size() < limit ? end : first.getLast().offset();
   }
 
-  private ExtentView.Page unboundedPage(long version) {
-    long end = m.sourceOffset() + m.length();
-    int limit = m.atomic() ? ExtentCommand.MAX_ATOMIC_EDITS : LEVEL_2_STEP;
-    ExtentView.Page page = new ExtentView(c).page(source(), version, m.sourceOffset(), end, limit);
-    if (m.atomic() && page.end() < end) {
-      throw new Refusal(
-          ErrorCode.TOO_LARGE,
-          Inodes.path(c, source())
-              + ": the range has more than "
-              + ExtentCommand.MAX_ATOMIC_EDITS
-              + " extents: clone it in smaller ranges");
-    }
-    return page;
-  }
-
-  private Cloned copy(InodeRow file, ExtentView.Page page) {
+  /** Gives the file a page of the source's extents. The command cannot be refused afterwards. */
+  public Cloned copy(InodeRow file, ExtentView.Page page) {
     long length = page.end() - m.sourceOffset();
     if (length == 0) {
       return new Cloned(file.attr(), 0);

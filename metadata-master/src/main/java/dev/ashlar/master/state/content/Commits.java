@@ -3,7 +3,6 @@ package dev.ashlar.master.state.content;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
@@ -52,14 +51,14 @@ public record Commits(Changes c) {
 
   /**
    * Turns a staged chunk into a committed one. Returns how many of its bytes the file has without
-   * an edit, because the chunk extends one of the file's or is stored in the rows of level 1.
+   * an edit, because the chunk extends one of the file's .
    */
   public long adopt(long inode, long stagedUnder, Accepted chunk) {
     long present = 0;
-    if (c.has(OldLevel.EXTENTS) && chunk.staged.base() == 0) {
+    if (chunk.staged.base() == 0) {
       c.chunkChanges().addChunk(ChunkEntry.unreferenced(inode, chunk.row));
     } else {
-      present = c.oldRows().putChunk(inode, chunk.index, chunk.row);
+      present = c.oldRows().extendChunk(inode, chunk.index, chunk.row);
     }
     Staging.removeStaged(c, stagedUnder, chunk.index, chunk.staged);
     return present;

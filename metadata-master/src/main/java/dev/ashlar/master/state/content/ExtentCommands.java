@@ -10,7 +10,6 @@ import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
 import dev.ashlar.master.state.table.ExtentRows.WriterPolicy;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.PendingCharges;
@@ -68,10 +67,8 @@ public final class ExtentCommands {
 
   private MasterReply allocate(long client, AllocateChunks m) {
     leases.requireHeld(m.inode(), m.epoch(), client);
-    if (c.has(OldLevel.ENTRY_BUDGET)) {
-      ExtentEdits.requireCount(
-          m.discardSlots().length, ExtentCommand.MAX_CHUNKS, "discarded chunks");
-    }
+    ExtentEdits.requireCount(
+        m.discardSlots().length, c.limit(ExtentCommand.MAX_CHUNKS), "discarded chunks");
     for (int slot : m.discardSlots()) {
       staging.discard(m.inode(), slot);
     }
@@ -131,7 +128,7 @@ public final class ExtentCommands {
     }
     ExtentEditor.keepContent(c, m.inode());
     byte[] contentVersion = Inodes.xattrKey(m.inode(), ObjectCommand.CONTENT_VERSION);
-    if (c.level() >= OldLevel.OBJECT_VERSIONS && c.bytes(contentVersion) == null) {
+    if (c.bytes(contentVersion) == null) {
       c.put(contentVersion, Long.toString(old.version()).getBytes(US_ASCII));
     }
     Attr attr = Inodes.policy(old, policy, nowNs);

@@ -275,7 +275,12 @@ public final class FileCommits {
       requirePolicy(c, name::name, policy, Policies.of(c.policyOf(extent.get().group())));
     }
 
-    return namer.create(directory, target, policy, file, extent.orElse(null));
+    return namer.create(
+        directory,
+        target,
+        policy,
+        file,
+        attr -> extent.ifPresent(range -> ExtentEditor.initPacked(c, attr, range)));
   }
 
   /** Returns the attributes of a file that got content, and null for other operations. */

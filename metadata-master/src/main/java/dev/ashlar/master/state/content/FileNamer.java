@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.content;
 
-import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.namespace.Acls;
 import dev.ashlar.master.state.namespace.Attributes;
@@ -12,7 +11,6 @@ import dev.ashlar.master.state.object.ObjectWrite;
 import dev.ashlar.master.state.object.VersionWrite;
 import dev.ashlar.master.state.object.VersionedKey;
 import dev.ashlar.master.state.table.Changes;
-import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
@@ -40,6 +38,7 @@ import dev.ashlar.protocol.message.ObjectCommand;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -257,14 +256,14 @@ public final class FileNamer {
    * Creates a file of a pack under its checked name, unless a quota refuses it.
    *
    * @param directory the result of {@link #check(Name)}
-   * @param content its range of the pack; null if it is empty
+   * @param fill gives the new file its range of the pack
    */
   public Attr create(
       InodeRow directory,
       CommitFiles.Created target,
       Policy policy,
       CommitFiles.File file,
-      @Nullable ExtentRow content) {
+      Consumer<Attr> fill) {
     Name name = Objects.requireNonNull(file.name());
     checkQuota(name, file::size);
     long inode = c.counters().nextInode();
@@ -282,11 +281,7 @@ public final class FileNamer {
             c.nowNs());
     Attr attr = Attrs.content(empty, file.size(), file.modifiedNs(), c.nowNs());
     c.putInode(new InodeRow(attr, 0, "", ""));
-    if (content != null && c.has(OldLevel.EXTENTS)) {
-      ExtentEditor.initPacked(c, attr, content);
-    } else if (content != null) {
-      c.oldRows().putSlice(inode, content);
-    }
+    fill.accept(attr);
     link(inode, name);
     return Inodes.existing(c, inode).attr();
   }

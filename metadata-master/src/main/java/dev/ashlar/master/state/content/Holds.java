@@ -117,8 +117,7 @@ public final class Holds {
   public void register(long client, Hold hold, long inode) {
     HeldFile known = c.get(HeldFile.class, key(Table.CLIENT_HOLDS, hold));
     if (known == null) {
-      if (c.has(OldLevel.ENTRY_BUDGET)
-          && c.keys(Table.HOLDS.key(inode), MAX_PER_FILE).size() == MAX_PER_FILE) {
+      if (c.keys(Table.HOLDS.key(inode), MAX_PER_FILE).size() == c.limit(MAX_PER_FILE)) {
         throw new Refusal(
             ErrorCode.TOO_LARGE,
             Inodes.path(c, inode)

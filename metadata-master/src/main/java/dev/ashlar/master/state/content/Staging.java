@@ -133,7 +133,7 @@ public final class Staging {
     c.put(Table.STAGED_CHUNKS.key(row.chunk()), new ChunkOwner(inode, index));
   }
 
-  static void removeStaged(Changes c, long inode, int index, StagedRow row) {
+  public static void removeStaged(Changes c, long inode, int index, StagedRow row) {
     c.delete(Table.STAGED.key(inode, index));
     c.delete(Table.STAGED_CHUNKS.key(row.chunk()));
   }

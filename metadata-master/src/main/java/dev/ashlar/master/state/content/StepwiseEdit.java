@@ -132,7 +132,7 @@ public final class StepwiseEdit {
       }
       reply = publish(file);
     } catch (Refusal refusal) {
-      reply = refusal.reply(c);
+      reply = c.reply(refusal);
     }
     c.delete(Table.EDITED_FILES.key(inode));
     c.delete(Table.PINNED_MAPS.key(source, inode));

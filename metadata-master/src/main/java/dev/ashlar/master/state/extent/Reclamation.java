@@ -6,7 +6,6 @@ import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.ExtentRows.MapTotals;
 import dev.ashlar.master.state.table.ExtentRows.ReadableVersions;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.message.Attr;
@@ -55,9 +54,7 @@ public record Reclamation(Changes c) {
       }
       // The map is ahead of the file while a continuation builds the next version.
       c.fileMaps().put(file.inode(), map.deletedAt(Math.max(file.version(), map.version())));
-      if (c.level() >= OldLevel.NODE_QUERIES) {
-        c.put(Table.DELETED_ATTRS.key(file.inode()), Attrs.links(file, 0, c.nowNs()));
-      }
+      c.put(Table.DELETED_ATTRS.key(file.inode()), Attrs.links(file, 0, c.nowNs()));
     }
   }
 

@@ -1,11 +1,8 @@
 package dev.ashlar.master.state.migration;
 
 import dev.ashlar.master.state.table.Changes;
-import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.OldRows;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
-import dev.ashlar.master.state.table.Rows.SliceRow;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
@@ -50,18 +47,13 @@ public record Level1(Changes c) implements OldRows {
   }
 
   @Override
-  public long putChunk(long inode, int index, ChunkRow row) {
-    if (c.has(OldLevel.EXTENTS)) {
-      return ChunkExtension.extend(c, inode, index, row);
-    }
-    new FixedChunkFormat(c).putChunk(inode, index, row);
-    return row.storedLength();
+  public long extendChunk(long inode, int index, ChunkRow row) {
+    return ChunkExtension.extend(c, inode, index, row);
   }
 
   @Override
-  public void putSlice(long inode, ExtentRow range) {
-    new Slices(c)
-        .put(inode, new SliceRow(c.entryOf(range).inode(), range.chunkOffset(), range.length()));
+  public boolean hasRow(byte[] key) {
+    return c.has(LaterRows.firstLevel(key));
   }
 
   @Override

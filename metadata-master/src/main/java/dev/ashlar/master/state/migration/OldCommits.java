@@ -23,6 +23,7 @@ import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Rows.SliceRow;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
@@ -101,7 +102,7 @@ public record OldCommits(Changes c, DirectoryEntries names, long client, FileCom
     Map<Integer, ChunkRow> chunks = new HashMap<>();
     for (Accepted chunk : accepted.values()) {
       long start = chunk.index() * policy.chunkBytes();
-      long present = new Commits(c).adopt(m.inode(), m.inode(), chunk);
+      long present = adopt(m.inode(), chunk);
       if (present == 0) { // at once, since that can decide whether a later chunk may be extended
         ExtentEditor.next(c, file.attr()).punch(start, start + policy.chunkBytes());
       }
@@ -113,6 +114,16 @@ public record OldCommits(Changes c, DirectoryEntries names, long client, FileCom
       }
     }
     return commits.publish(file, ContentChanges.of(m, policy), edits, chunks, Allocation.NONE);
+  }
+
+  /** Like {@link Commits#adopt}. At level 1, a file has a chunk without any edit. */
+  private long adopt(long inode, Accepted chunk) {
+    if (c.has(OldLevel.EXTENTS)) {
+      return new Commits(c).adopt(inode, inode, chunk);
+    }
+    new FixedChunkFormat(c).putChunk(inode, chunk.index(), chunk.row());
+    Staging.removeStaged(c, inode, chunk.index(), chunk.staged());
+    return chunk.row().storedLength();
   }
 
   private Map<Integer, Accepted> checkChunks(Command.Commit m, Policy policy) {
@@ -183,7 +194,7 @@ public record OldCommits(Changes c, DirectoryEntries names, long client, FileCom
     if (next) {
       new Staging(c).check(policy, 0, 1, m.groups(), _ -> true);
     }
-    var _ = new Commits(c).adopt(m.inode(), m.inode(), accepted);
+    var _ = adopt(m.inode(), accepted);
     leases.end(m.inode());
     if (c.has(OldLevel.EXTENTS)) {
       new FileContents(c).deleteInode(staged);
@@ -215,8 +226,26 @@ public record OldCommits(Changes c, DirectoryEntries names, long client, FileCom
     if (pack != null) {
       FileCommits.requirePolicy(c, path, policy, Policies.of(c.policyOf(pack.group())));
     }
-    ExtentRow content =
-        pack == null || file.size() == 0 ? null : ExtentRow.of(0, file.size(), pack, offset);
-    return namer.create(directory, target, policy, file, content);
+    return namer.create(
+        directory,
+        target,
+        policy,
+        file,
+        attr -> {
+          if (pack != null && file.size() > 0) {
+            fill(attr, ExtentRow.of(0, file.size(), pack, offset));
+          }
+        });
+  }
+
+  private void fill(Attr file, ExtentRow range) {
+    if (c.has(OldLevel.EXTENTS)) {
+      ExtentEditor.initPacked(c, file, range);
+    } else {
+      new Slices(c)
+          .put(
+              file.inode(),
+              new SliceRow(c.entryOf(range).inode(), range.chunkOffset(), range.length()));
+    }
   }
 }

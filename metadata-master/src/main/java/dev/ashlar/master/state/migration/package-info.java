@@ -1,7 +1,7 @@
 /**
- * The state machine's half of {@code dev.ashlar.master.migration}: the rows of feature level 1,
- * their conversion to extents, and the commands that only old log entries contain. Current code
- * sees only {@code OldRows}.
+ * Everything that only the data of releases before 0.7.0 needs: the table of migrations, the rows
+ * of feature level 1, and the replay of commands whose rules have changed as a whole. The current
+ * rules see only {@code OldRows}.
  */
 @NullMarked
 package dev.ashlar.master.state.migration;

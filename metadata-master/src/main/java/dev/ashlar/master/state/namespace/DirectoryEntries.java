@@ -152,7 +152,7 @@ public final class DirectoryEntries {
   private void renameLink(long inode, long parent, String name, long newParent, String newName) {
     InodeRow row = Inodes.existing(c, inode);
     Attr attr = Attrs.links(row.attr(), row.attr().links(), c.nowNs());
-    if (attr.isDirectory() && c.level() >= OldLevel.BUCKET_HISTORY) {
+    if (attr.isDirectory()) {
       Attributes.stamp(c, inode, BucketXattrs.MOVED);
     }
     if (!isFirst(row, parent, name)) {

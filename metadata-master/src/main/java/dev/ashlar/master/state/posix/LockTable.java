@@ -4,7 +4,6 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
@@ -158,9 +157,9 @@ public final class LockTable {
 
   /** Limits the lock owners per file, because each new lock is compared with all of theirs. */
   private static void requireOwnerLimit(Changes c, long clientLease, LockKey key) {
-    if (c.has(OldLevel.ENTRY_BUDGET)
-        && c.bytes(rowKey(clientLease, key)) == null
-        && c.keys(Table.LOCKS.key(key.inode(), kind(key)), MAX_OWNERS).size() == MAX_OWNERS) {
+    if (c.bytes(rowKey(clientLease, key)) == null
+        && c.keys(Table.LOCKS.key(key.inode(), kind(key)), MAX_OWNERS).size()
+            == c.limit(MAX_OWNERS)) {
       throw new Refusal(
           ErrorCode.TOO_LARGE,
           "At most " + MAX_OWNERS + " owners can lock one file: unlock it elsewhere first");

@@ -6,7 +6,6 @@ import dev.ashlar.master.state.namespace.Acls;
 import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.protocol.ErrorCode;
@@ -98,7 +97,7 @@ public final class PosixCommands {
   /** Drops the given holds, after checking the client lease. */
   private void dropHolds(long client, long clientLease, long[] ids) {
     ClientLeases.require(c, clientLease, client);
-    if (c.has(OldLevel.ENTRY_BUDGET) && ids.length > MAX_DROPPED_HOLDS) {
+    if (ids.length > c.limit(MAX_DROPPED_HOLDS)) {
       throw new Refusal(
           ErrorCode.TOO_LARGE, "One command can drop at most " + MAX_DROPPED_HOLDS + " holds");
     }

@@ -11,6 +11,7 @@ import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.util.HashMap;
@@ -75,7 +76,7 @@ public final class Changes extends Tables {
     this.txn = txn;
     before = header();
     level = before.level();
-    reads().limitTo(budget, level);
+    reads().limitTo(budget, level >= OldLevel.READ_BUDGET);
     boolean corrected =
         level >= OldLevel.CLOCK_RECOVERY && before.row().timeNs() - timeNs > MAX_SKEW_NS;
     nowNs = corrected ? timeNs : Math.max(before.row().timeNs(), timeNs);
@@ -135,7 +136,7 @@ public final class Changes extends Tables {
    * process. Entries below level 4 were written without a bound and must replay that way.
    */
   public int budget() {
-    return has(OldLevel.ENTRY_BUDGET) ? budget.left() : Integer.MAX_VALUE;
+    return limit(budget.left());
   }
 
   /**
@@ -143,6 +144,16 @@ public final class Changes extends Tables {
    */
   public boolean has(int feature) {
     return level >= feature;
+  }
+
+  /** A limit on the items of one command or file. Entries below level 4 had none. */
+  public int limit(int max) {
+    return has(OldLevel.ENTRY_BUDGET) ? max : Integer.MAX_VALUE;
+  }
+
+  /** The reply to store for a refused command. Entries below level 5 stored no reason. */
+  public Failure reply(Refusal refusal) {
+    return has(OldLevel.ERROR_REASONS) ? refusal.reply() : refusal.reply().withoutReason();
   }
 
   public void spend(int units) {
@@ -267,8 +278,15 @@ public final class Changes extends Tables {
   }
 
   public void put(byte[] key, byte[] value) {
-    undo.remember(key, false);
-    writer.put(key, value);
+    if (stores(key)) {
+      undo.remember(key, false);
+      writer.put(key, value);
+    }
+  }
+
+  /** False for a row that the release of an old log entry did not have. */
+  boolean stores(byte[] key) {
+    return level >= FeatureLevel.PREVIOUS || oldRows().hasRow(key);
   }
 
   /** Writes a row whose key is known to be unused, which saves a lookup for the undo log. */

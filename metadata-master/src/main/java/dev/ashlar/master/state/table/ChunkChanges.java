@@ -91,10 +91,7 @@ public final class ChunkChanges {
           }
           int width = group.members().length;
           return new Counts(
-              Counts.none(width),
-              c.level() < OldLevel.JOURNAL
-                  ? null
-                  : DigestRow.computed(DigestRow.Sums.none(width), c.nowNs()));
+              Counts.none(width), DigestRow.computed(DigestRow.Sums.none(width), c.nowNs()));
         });
   }
 
@@ -154,7 +151,7 @@ public final class ChunkChanges {
     counts.forEach((group, changed) -> {
       txn.put(Table.GROUP_COUNTS.key(group), Encoding.encode(changed.row()));
       DigestRow digests = changed.digests();
-      if (digests != null) {
+      if (digests != null && c.stores(Table.GROUP_DIGESTS.key(group))) {
         txn.put(Table.GROUP_DIGESTS.key(group), Encoding.encode(digests));
       }
     });

@@ -23,14 +23,8 @@ public final class OldLevel {
   /** The masters count the usage of directories, and enforce quotas. */
   public static final int QUOTAS = 4;
 
-  /** Backups pin their data, and can be stored on the disks. */
-  public static final int PINNED_BACKUPS = 4;
-
   /** The commands, queries and access keys of S3. */
   public static final int OBJECTS = 4;
-
-  /** A client can change its new directories in memory. */
-  public static final int DELEGATIONS = 4;
 
   /** A client lease can lapse and be resumed. */
   public static final int GRACE_PERIODS = 4;
@@ -62,9 +56,6 @@ public final class OldLevel {
   /** The change log has every change of an object. */
   public static final int OBJECT_EVENTS = 5;
 
-  /** Snapshots can be locked and held. */
-  public static final int SNAPSHOT_LOCKS = 5;
-
   /** Snapshots cannot capture an unfinished receive. */
   public static final int RECEIVE_FENCE = 5;
 
@@ -95,9 +86,6 @@ public final class OldLevel {
   /** The masters know the S3 key behind a command, and who has set a schedule. */
   public static final int TENANT_GUARDS = 6;
 
-  /** A staged file can outlive its lease, so that its upload can be resumed. */
-  public static final int RESUMED_UPLOADS = 6;
-
   /** The masters keep each disk's drives, and count its errors and repairs. */
   public static final int DISK_LEDGER = 6;
 
@@ -116,20 +104,11 @@ public final class OldLevel {
    */
   public static final int CLIENT_SHARE = 7;
 
-  /** The masters record the last backup pin that a full cluster has released. */
-  public static final int PIN_RELEASES = 7;
-
   /** The snapshot of a volume can be a frozen file, and the files of its store are guarded. */
   public static final int VOLUME_STORES = 7;
 
-  /** The masters count each disk's errors by kind, and keep acknowledged SMART warnings. */
-  public static final int DISK_RECORDS = 7;
-
   /** The masters record which directories and volumes are copies, and keep them read-only. */
   public static final int REPLICA_ROLES = 7;
-
-  /** Snapshots that expire by themselves, and go with their directory. */
-  public static final int SAFETY_SNAPSHOTS = 7;
 
   private OldLevel() {}
 }

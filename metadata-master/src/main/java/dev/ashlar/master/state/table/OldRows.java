@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.table;
 
-import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.protocol.message.Attr;
 
@@ -9,6 +8,9 @@ import dev.ashlar.protocol.message.Attr;
  * chunks of a fixed size. An instance works for one command.
  */
 public interface OldRows {
+  /** Whether the level of an old log entry had this row. */
+  boolean hasRow(byte[] key);
+
   /** Migrates a file's slice and up to {@code limit} chunks in a range; returns the row count. */
   int migrateRange(long inode, long from, long to, int limit);
 
@@ -18,14 +20,8 @@ public interface OldRows {
   /** Migrates the pack in which a file has a slice, if there is one. */
   void migrateSlice(long inode);
 
-  /**
-   * Puts a chunk at an index of a file. From level 2 on, it must be a longer version of the chunk
-   * there. Returns how many of its bytes the file has then.
-   */
-  long putChunk(long inode, int index, ChunkRow row);
-
-  /** At level 1, gives a new file its range of a pack. */
-  void putSlice(long inode, ExtentRow range);
+  /** Replaces a chunk with its longer version. Returns how many of its bytes the file had. */
+  long extendChunk(long inode, int index, ChunkRow row);
 
   /** Replaces the row of a chunk that has not been migrated. */
   void replaceChunk(long inode, int index, ChunkRow old, ChunkRow row);

@@ -16,11 +16,19 @@ public final class ReadMeter {
 
   private long limit = Long.MAX_VALUE;
   private long rows;
+  private boolean enforced = true;
 
-  /** Sets the limit for an entry with this budget. Earlier levels replay without one. */
-  public ReadMeter limitTo(int budget, int level) {
-    limit = level < OldLevel.READ_BUDGET ? Long.MAX_VALUE : (long) MAX_ROWS_PER_UNIT * budget;
-    return this;
+  /** Sets the limit for an entry with this budget, unless the entry replays without one. */
+  void limitTo(int budget, boolean enforce) {
+    enforced = enforce;
+    limit = enforce ? (long) MAX_ROWS_PER_UNIT * budget : Long.MAX_VALUE;
+  }
+
+  /** A new meter for a search that may read as much as a whole entry with this budget. */
+  public ReadMeter separate(int budget) {
+    ReadMeter meter = new ReadMeter();
+    meter.limitTo(budget, enforced);
+    return meter;
   }
 
   public void count(int more) {

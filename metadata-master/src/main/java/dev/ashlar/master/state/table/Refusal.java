@@ -3,7 +3,6 @@ package dev.ashlar.master.state.table;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.TypedError;
 import java.util.function.Supplier;
 
@@ -53,11 +52,6 @@ public final class Refusal extends RuntimeException {
 
   public TypedError reply() {
     return new TypedError(code, String.valueOf(getMessage()), reason, argument);
-  }
-
-  /** The reply to store for a command, in the format of the cluster's feature level. */
-  public Failure reply(Tables t) {
-    return t.level() < OldLevel.ERROR_REASONS ? reply().withoutReason() : reply();
   }
 
   public AshlarException exception() {

@@ -135,6 +135,11 @@ public record PendingCharges(Changes c) {
     }
   }
 
+  /** Whether a file stays charged after it has lost its last name. */
+  boolean outlivesName(long inode) {
+    return c.level() >= OldLevel.PENDING_USAGE && Holds.isHeld(c, inode);
+  }
+
   /** Ends the reservation of a file. */
   public void release(long inode) {
     PendingCharge old = PendingCharge.of(c, inode);

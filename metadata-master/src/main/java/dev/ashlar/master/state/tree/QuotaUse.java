@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.tree;
 
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
@@ -16,9 +15,6 @@ import dev.ashlar.protocol.message.TreeReply.Totals;
 public record QuotaUse(Totals named, PendingUsage pending, long replacingBytes) {
   public static QuotaUse of(Tables t, long directory) {
     Totals named = UsageLedger.of(t, directory).totals();
-    if (t.level() < OldLevel.PENDING_USAGE) {
-      return new QuotaUse(named, PendingUsage.NONE, 0);
-    }
     t.reads().count(6);
     long uploads = Upload.allTo(t, directory);
     Totals unnamed = UsageLedger.pending(t, directory).totals();

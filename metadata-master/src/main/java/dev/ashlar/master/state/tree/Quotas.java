@@ -1,7 +1,6 @@
 package dev.ashlar.master.state.tree;
 
 import dev.ashlar.master.state.content.ExtentEdits;
-import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.Changes;
@@ -9,7 +8,6 @@ import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.PendingCharge;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
@@ -163,10 +161,7 @@ public final class Quotas {
     Totals freed =
         UsageLedger.charge(old, c.fileMap(old.inode()))
             .plus(UsageLedger.of(c, old.inode()).totals());
-    long kept =
-        c.level() >= OldLevel.PENDING_USAGE && Holds.isHeld(c, old.inode())
-            ? freed.allocatedBytes()
-            : 0;
+    long kept = pending.outlivesName(old.inode()) ? freed.allocatedBytes() : 0;
     Limit.require(
         c,
         limits.stream().map(limit -> limit.allowing(kept)).toList(),

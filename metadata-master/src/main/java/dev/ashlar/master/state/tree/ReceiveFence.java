@@ -33,14 +33,14 @@ final class ReceiveFence {
   private ReceiveFence() {}
 
   static void created(Changes c, SnapshotRow snapshot) {
-    if (c.level() >= OldLevel.RECEIVE_FENCE && snapshot.name().equals(ReceiveMarker.NAME)) {
+    if (snapshot.name().equals(ReceiveMarker.NAME)) {
       c.put(Table.RECEIVES.key(snapshot.directory()), new SnapshotRow.Ref(snapshot.id()));
       new ReplicaRoles(c).setReceiving(snapshot.directory(), true);
     }
   }
 
   static void deleted(Changes c, SnapshotRow snapshot) {
-    if (c.level() >= OldLevel.RECEIVE_FENCE && snapshot.name().equals(ReceiveMarker.NAME)) {
+    if (snapshot.name().equals(ReceiveMarker.NAME)) {
       c.delete(Table.RECEIVES.key(snapshot.directory()));
       new ReplicaRoles(c).setReceiving(snapshot.directory(), false);
     }
@@ -75,7 +75,7 @@ final class ReceiveFence {
 
   /** Delays a scheduled snapshot while a receive runs below it. Delay and search are bounded. */
   private static void awaitCopyBelow(Changes c, long directory) {
-    ReadMeter meter = new ReadMeter().limitTo(Changes.ENTRY_BUDGET, c.level());
+    ReadMeter meter = c.reads().separate(Changes.ENTRY_BUDGET);
     Subtree tree = c.subtree(directory, meter);
     for (byte[] key : c.keys(Table.RECEIVES.key(), MAX_EXAMINED)) {
       long copy = Keys.number(key, 0);

@@ -14,9 +14,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.TreeCommand;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 
 /**
@@ -27,13 +25,10 @@ import java.util.Map;
  * keep it current.
  */
 public record ReplicaRoles(Changes c) {
-  private boolean applies() {
-    return c.has(OldLevel.REPLICA_ROLES);
-  }
 
   /** A hold without a note only reserves a snapshot that is being sent. */
   void held(Target snapshot, String holder, String note) {
-    if (!applies() || note.isEmpty()) {
+    if (!c.has(OldLevel.REPLICA_ROLES) || note.isEmpty()) {
       return;
     }
     Subject subject = Subject.of(snapshot);
@@ -60,10 +55,8 @@ public record ReplicaRoles(Changes c) {
   }
 
   void setReceiving(long directory, boolean unfinished) {
-    if (applies()) {
-      Subject subject = new Subject(directory, "");
-      ReplicaRow.of(c, subject).withReceiving(unfinished).store(c, subject);
-    }
+    Subject subject = new Subject(directory, "");
+    ReplicaRow.of(c, subject).withReceiving(unfinished).store(c, subject);
   }
 
   /** A source that is a copy itself stays one. */
@@ -89,14 +82,6 @@ public record ReplicaRoles(Changes c) {
     }
   }
 
-  /**
-   * Gives the copies of an upgraded cluster their roles. It reads each lock and hold once, of which
-   * a cluster has at most twice {@link SnapshotCommands#MAX_SNAPSHOTS}.
-   */
-  public void adopt() {
-    fromHolds(c).forEach((subject, row) -> row.store(c, subject));
-  }
-
   /** All roles but those of ordinary sources, at any feature level. */
   public static Map<Subject, ReplicaRow> all(Tables t) {
     Map<Subject, ReplicaRow> rows = new LinkedHashMap<>();
@@ -105,35 +90,8 @@ public record ReplicaRoles(Changes c) {
     return rows;
   }
 
-  /** A side is a copy if it has received a round since its last promotion. */
-  private static Map<Subject, ReplicaRow> fromHolds(Tables t) {
-    Map<Subject, ReplicaRow> rows = new LinkedHashMap<>();
-    Map<Subject, Long> newest = new HashMap<>();
-    for (Tables.Found<ProtectionRow> found :
-        t.all(ProtectionRow.class, Table.SNAPSHOT_PROTECTIONS.key())) {
-      List<String> holders = found.row().holds().stream().map(ProtectionRow.Hold::holder).toList();
-      boolean promoted = holders.contains(CopyHolds.PROMOTED);
-      if (!promoted && !holders.contains(CopyHolds.COPY)) {
-        continue;
-      }
-      Target round = Target.of(found.key());
-      Subject subject = Subject.of(round);
-      long order = order(t, round);
-      if (order > newest.getOrDefault(subject, -1L)) {
-        newest.put(subject, order);
-        rows.put(
-            subject,
-            promoted
-                ? ReplicaRow.NONE.withRole(
-                    Role.PROMOTED, round.name(), CopyHolds.PROMOTED, order + 1)
-                : ReplicaRow.NONE.withRole(Role.COPY, round.name(), CopyHolds.COPY, 0));
-      }
-    }
-    return rows;
-  }
-
   /** A number that is higher for a later snapshot of the same directory or volume. */
-  private static long order(Tables t, Target snapshot) {
+  public static long order(Tables t, Target snapshot) {
     return snapshot.isOfVolume()
         ? Inodes.entry(t, snapshot.directory(), snapshot.name()).inode()
         : SnapshotCommands.named(t, snapshot.directory(), snapshot.name()).id();

@@ -76,7 +76,7 @@ public final class SnapshotFence {
   public record Obstacles(List<Journals.JournalRow> journals, long fenced) {}
 
   public static Obstacles obstacles(Tables t, long directory) {
-    ReadMeter meter = new ReadMeter().limitTo(Changes.ENTRY_BUDGET, t.level());
+    ReadMeter meter = t.reads().separate(Changes.ENTRY_BUDGET);
     Subtree tree = t.subtree(directory, meter);
     List<Journals.JournalRow> journals = new ArrayList<>();
     byte[] all = Table.OPEN_JOURNALS.key();

@@ -30,7 +30,7 @@ public record Upload(long area, long bucket, long directory) {
 
   /** The upload whose parts are in a directory, if there is one. */
   static @Nullable Upload in(Tables t, long directory) {
-    InodeRow upload = t.level() < OldLevel.PENDING_USAGE ? null : t.inode(directory);
+    InodeRow upload = t.inode(directory);
     InodeRow all = upload == null ? null : t.inode(upload.parent());
     if (all == null || !INODE.matcher(all.name()).matches()) {
       return null;
@@ -49,7 +49,7 @@ public record Upload(long area, long bucket, long directory) {
 
   /** The directory of the uploads to the buckets in a directory, or 0. */
   public static long area(Tables t, long root) {
-    return child(t, root, ClusterDirectories.UPLOADS);
+    return t.level() < OldLevel.PENDING_USAGE ? 0 : child(t, root, ClusterDirectories.UPLOADS);
   }
 
   private static long child(Tables t, long directory, String name) {

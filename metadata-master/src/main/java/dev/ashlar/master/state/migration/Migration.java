@@ -1,4 +1,4 @@
-package dev.ashlar.master.migration;
+package dev.ashlar.master.state.migration;
 
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
@@ -68,7 +68,7 @@ public enum Migration {
   }
 
   /** What it does, for the log and for the clients that wait. */
-  String activity() {
+  public String activity() {
     return activity;
   }
 }

@@ -1,4 +1,4 @@
-package dev.ashlar.master.migration;
+package dev.ashlar.master.leader.content;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -11,6 +11,7 @@ import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.RecordedLog;
+import dev.ashlar.master.state.migration.Migration;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.store.MemoryStore;

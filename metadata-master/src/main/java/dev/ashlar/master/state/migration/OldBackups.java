@@ -1,4 +1,4 @@
-package dev.ashlar.master.backup;
+package dev.ashlar.master.state.migration;
 
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;

@@ -1,7 +1,7 @@
-package dev.ashlar.master.migration;
+package dev.ashlar.master.leader.content;
 
-import dev.ashlar.master.leader.content.FeatureUpgrade;
 import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.state.migration.Migration;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
