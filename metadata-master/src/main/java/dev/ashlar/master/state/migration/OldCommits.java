@@ -57,6 +57,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record OldCommits(Changes c, DirectoryEntries names, long client, FileCommits commits) {
   public MasterReply commit(ExtentCommand.CommitExtents m) {
+    c.requireLevel(OldLevel.EXTENTS, "Overwriting, cloning or re-encoding a file");
     Leased target = new Leased(m.inode(), m.epoch(), m.baseVersion(), m.release());
     File file = new File(target, m.edits(), m.size(), m.modifiedNs(), FileNamer.nameOf(m.link()));
     return commits.commitFile(
@@ -65,6 +66,7 @@ public record OldCommits(Changes c, DirectoryEntries names, long client, FileCom
   }
 
   public MasterReply commit(PosixCommand.CommitSmallFiles m) {
+    c.requireLevel(OldLevel.EXTENTS, "Sharing, locking or watching files");
     List<File> files = m.files().stream().map(file -> file(file, m.chunk().index())).toList();
     return commits.commitPack(
         new CommitFiles(m.inode(), m.epoch(), 0, List.of(m.chunk()), files, m.next()),
