@@ -1,7 +1,7 @@
 package dev.ashlar.master.journal;
 
+import dev.ashlar.master.state.Declarations;
 import dev.ashlar.master.state.Footprint.JournalWait;
-import dev.ashlar.master.state.Footprints;
 import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Refusal;
@@ -188,7 +188,7 @@ public final class JournalGate {
    * Completes when a command that reads a file's content or returns its attributes may be proposed.
    */
   public CompletableFuture<Boolean> before(long client, Command command) {
-    JournalWait wait = Footprints.of(command).journals();
+    JournalWait wait = Declarations.footprint(command).journals();
     long inode =
         switch (wait) {
           case JournalWait.File file -> file.inode();
@@ -221,7 +221,7 @@ public final class JournalGate {
    * a blocked snapshot until the journals that block it are folded. Never fails.
    */
   public CompletableFuture<Message> after(Command command, Message reply) {
-    return switch (Footprints.of(command).journals()) {
+    return switch (Declarations.footprint(command).journals()) {
       case JournalWait.DeletedFiles _ -> afterFolds(Journals::orphans, reply);
       case JournalWait.Tree tree when reply instanceof Failure e && e.code() == ErrorCode.RETRY ->
           afterFolds(t -> SnapshotFence.obstacles(t, tree.directory()).journals(), reply);

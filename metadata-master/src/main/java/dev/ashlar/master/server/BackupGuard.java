@@ -2,22 +2,19 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.query.ExtentQueries;
+import dev.ashlar.master.state.Declarations;
 import dev.ashlar.master.state.QueryFootprint;
 import dev.ashlar.master.state.QueryFootprint.Content;
 import dev.ashlar.master.state.access.PrivateFiles;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.protocol.access.Privilege;
+import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.ObjectCommand;
-import dev.ashlar.protocol.message.PosixCommand;
-import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.Privilege;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.security.PeerIdentity;
 import java.util.HashMap;
@@ -35,14 +32,14 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
   /** The guard for the sender of a request; null if it needs none. */
   static @Nullable BackupGuard of(RpcRequest r, Metadata metadata) {
     PeerIdentity peer = r.identity();
-    return peer == null || !Privilege.READ_ALL.isGrantedTo(peer)
+    return peer == null || !RoleTable.grants(peer, Privilege.READ_ALL)
         ? null
         : new BackupGuard(metadata, peer);
   }
 
   /** Whether the sender of a request may read backups, and so every block. */
   static boolean isTrusted(@Nullable PeerIdentity peer) {
-    return peer == null || Privilege.OBSERVE.isGrantedTo(peer);
+    return peer == null || RoleTable.grants(peer, Privilege.OBSERVE);
   }
 
   private boolean test(String stager, Predicate<PrivateFiles> test) {
@@ -104,93 +101,12 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           requireReadable(m.source(), m.sourceVersion());
         }
       }
-      case PosixCommand.HoldFile m -> requireNotStaged(m.inode());
-      case Command.BreakLease m -> requireNotStaged(m.inode());
-      case Command.Detach m -> requireNotStaged(m.log());
-      case ExtentCommand.SetFilePolicy m -> requireNotStaged(m.inode());
-      case ExtentCommand.Transition m -> requireNotStaged(m.change().inode());
-      case ExtentCommand.ReplaceSnapshot _ -> {} // only a master can send it
-      case Command.Guarded _ -> {} // the leader prepares the command inside it
-      // These need the lease of the file.
-      case Command.Allocate _,
-          Command.Commit _,
-          Command.CommitPack _,
-          Command.ReleaseLease _,
-          CommitFiles _,
-          ExtentCommand.AllocateChunks _,
-          ExtentCommand.StageEdits _,
-          ExtentCommand.CommitExtents _,
-          JournalCommand.OpenJournal _,
-          PosixCommand.CommitSmallFiles _ -> {}
-      // These neither reveal nor change the content of a file that has no name and no hold.
-      case Command.OpenSession _,
-          Command.CloseSession _,
-          Command.Mkdir _,
-          Command.Mknod _,
-          Command.Symlink _,
-          Command.Create _,
-          Command.Stage _,
-          ExtentCommand.KeepPart _,
-          ExtentCommand.ResumePart _,
-          ExtentCommand.Freeze _,
-          Command.HardLink _,
-          Command.Unlink _,
-          ExtentCommand.UnlinkStoreFiles _,
-          Command.Rmdir _,
-          Command.Rename _,
-          Command.SetAttr _,
-          Command.SetXattr _,
-          Command.RemoveXattr _,
-          Command.AcquireLease _,
-          Command.Truncate _,
-          PosixCommand.OpenClientLease _,
-          PosixCommand.OpenClientLeaseWithGrace _,
-          PosixCommand.ResumeClientLease _,
-          PosixCommand.CloseClientLease _,
-          PosixCommand.DropHolds _,
-          PosixCommand.UrgeRecall _,
-          PosixCommand.Delegate _,
-          PosixCommand.ReturnDelegation _,
-          PosixCommand.CreateHeld _,
-          PosixCommand.CreateUnnamed _,
-          PosixCommand.MakeSpecial _,
-          PosixCommand.RenameWithWhiteout _,
-          PosixCommand.SetLocks _,
-          ObjectCommand.PutDirectory _,
-          ObjectCommand.Remove _,
-          ObjectCommand.Delete _,
-          ObjectCommand.SetVersioning _,
-          ObjectCommand.SetBucketLock _,
-          ObjectCommand.SetLimitedBucketLock _,
-          ObjectCommand.SetRetention _,
-          ObjectCommand.SetLegalHold _,
-          ObjectCommand.MoveVersion _,
-          ObjectCommand.SettleRestored _,
-          ObjectCommand.HideVersion _,
-          ObjectCommand.SetLifecycle _,
-          ObjectCommand.CreateAccessKey _,
-          ObjectCommand.CreateLimitedKey _,
-          ObjectCommand.RemoveAccessKey _,
-          TreeCommand.CreateSnapshot _,
-          TreeCommand.CreateLockedSnapshot _,
-          TreeCommand.CreateSafetySnapshot _,
-          TreeCommand.LockSnapshot _,
-          TreeCommand.HoldSnapshot _,
-          TreeCommand.HoldSnapshotForSend _,
-          TreeCommand.ReleaseSnapshot _,
-          TreeCommand.DeleteSnapshot _,
-          TreeCommand.SetSchedule _,
-          TreeCommand.ConfigureSchedule _,
-          TreeCommand.SetQuota _,
-          TreeCommand.SetReplicatedQuota _,
-          TreeCommand.LiftReplicatedQuota _,
-          TreeCommand.Overdraw _,
-          TreeCommand.Demote _,
-          TreeCommand.CreateSnapshotSet _,
-          TreeCommand.PutSiteJob _,
-          TreeCommand.RemoveSiteJob _,
-          TreeCommand.Reinstate _,
-          TreeCommand.RestoreSchedule _ -> {}
+      default -> {
+        long file = Declarations.of(s.command()).unleasedFile();
+        if (file != 0) {
+          requireNotStaged(file);
+        }
+      }
     }
     return s.command();
   }

@@ -9,7 +9,6 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.AuditLog;
-import dev.ashlar.protocol.access.Privilege;
 import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.access.RoutineActions;
 import dev.ashlar.protocol.internal.event.Event;
@@ -21,6 +20,7 @@ import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.Privilege;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.rpc.RpcRequest;
@@ -140,7 +140,7 @@ final class RequestAudit {
   private static MasterRequest.@Nullable SubmitForKey forKey(RpcRequest r) {
     PeerIdentity peer = r.identity();
     return r.message() instanceof MasterRequest.SubmitForKey m
-            && (peer == null || Privilege.WRITE_ALL.isGrantedTo(peer))
+            && (peer == null || RoleTable.grants(peer, Privilege.WRITE_ALL))
         ? m
         : null;
   }

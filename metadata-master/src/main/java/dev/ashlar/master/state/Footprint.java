@@ -1,19 +1,22 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.master.state.access.CommandGuard;
 import dev.ashlar.master.state.posix.ChangeLog.Event;
 import dev.ashlar.master.state.posix.CommandTargets;
 import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.tree.TreeGuard;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.PosixReply.ChangeKind;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 
 /**
  * Declares what a client's command touches, for the rules that apply to all commands. {@link
- * Footprints} has one for every command. Log entries replay through these declarations, so changing
- * one needs a feature level, except for {@code journals} and {@code needsSpace}, which only the
- * leader reads.
+ * Declarations} has one for every command. Log entries replay through these declarations, so
+ * changing one needs a feature level, except for {@code journals} and {@code needsSpace}, which
+ * only the leader reads.
  *
  * @param changed the inodes that it changes, none of which may be in a snapshot or be locked
  * @param quotas checks what it adds against the quotas and the depth of the tree
@@ -84,5 +87,32 @@ public record Footprint(
 
   Footprint needingSpace(boolean needs) {
     return new Footprint(changed, quotas, delegations, lapsedLeases, journals, event, needs);
+  }
+
+  // Each of the following methods completes a declaration with the rights of limited credentials.
+
+  /** Every sender may use the command, because it checks its lease or each of its files itself. */
+  Declaration unchecked() {
+    return new Declaration(this, (_, command) -> command, 0);
+  }
+
+  /** Only credentials without a uid, path or volume may use the command. */
+  Declaration unlimitedOnly() {
+    return new Declaration(this, null, 0);
+  }
+
+  Declaration permittedBy(Consumer<CommandGuard> check) {
+    return new Declaration(
+        this,
+        (guard, command) -> {
+          check.accept(guard);
+          return command;
+        },
+        0);
+  }
+
+  /** Like {@link #permittedBy}, for a check that also sets the owner or the mode. */
+  Declaration rewrittenBy(Function<CommandGuard, Command> check) {
+    return new Declaration(this, (guard, _) -> check.apply(guard), 0);
   }
 }

@@ -148,7 +148,7 @@ public final class MetadataState {
 
   /** Applies a client's command that is known not to be a retry. */
   static Message applyClientCommand(Changes c, long client, Command command) {
-    Footprint footprint = Footprints.of(command);
+    Footprint footprint = Declarations.footprint(command);
     ProtectionGuard.requireAllowed(c, command, footprint.changed());
     new StoreGuard(c).requireAllowed(command);
     new ArchiveGuard(c).requireAllowed(command, footprint.changed());
@@ -217,9 +217,13 @@ public final class MetadataState {
             client,
             operation,
             timeNs,
-            Footprints.delegations(command),
+            Declarations.delegations(command),
             () -> {
-              var _ = guard == null ? execute.apply(command) : guard.apply(command, execute);
+              var _ =
+                  guard == null
+                      ? execute.apply(command)
+                      : guard.apply(
+                          command, () -> Declarations.of(command).permit(guard, command), execute);
             });
   }
 

@@ -91,7 +91,8 @@ final class Sessions {
       }
     }
     Command bare = c.command().unguarded();
-    Footprint footprint = Footprints.of(bare);
+    Declaration declared = Declarations.of(bare);
+    Footprint footprint = declared.footprint();
     footprint.changed().forEach(TreeGuard::requireLive);
     CommandGuard guard = CommandGuard.ifRestricted(changes, c.client());
     Function<Command, Message> apply =
@@ -101,7 +102,7 @@ final class Sessions {
           boolean snapshot = footprint.journals() instanceof Footprint.JournalWait.Tree;
           ErrorReply revoked =
               new Delegations(changes)
-                  .clearWay(c.client(), Footprints.delegations(command), !snapshot);
+                  .clearWay(c.client(), Declarations.delegations(command), !snapshot);
           if (revoked != null && snapshot) {
             SnapshotFence.raise(changes, ((TreeCommand) command).directory());
           }
@@ -119,7 +120,9 @@ final class Sessions {
     // The permissions may depend on operations that are still queued.
     ErrorReply recalled =
         new Delegations(changes).clearWay(c.client(), footprint.delegations(), false);
-    return recalled != null ? recalled : guard.apply(bare, apply);
+    return recalled != null
+        ? recalled
+        : guard.apply(bare, () -> declared.permit(guard, bare), apply);
   }
 
   private static Message withoutSession(ClientCommand c, Supplier<Changes> begin) {

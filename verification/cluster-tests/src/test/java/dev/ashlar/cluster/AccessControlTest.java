@@ -524,7 +524,7 @@ class AccessControlTest {
           RpcClient servers = new RpcClient("test", Role.CHUNK_SERVER, credentials)) {
         for (Class<?> type : RandomRecords.members(Message.class)) {
           Message message = (Message) random.record(type);
-          if (!RoleTable.required(message).isGrantedTo(identity)) {
+          if (!RoleTable.grants(identity, RoleTable.required(message))) {
             denied(
                 identity.toString(),
                 () -> masters.call(cluster.addresses().getFirst(), message, LIMIT));

@@ -15,8 +15,8 @@ import com.tngtech.archunit.lang.ArchCondition;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.CompositeArchRule;
 import com.tngtech.archunit.lang.syntax.ArchRuleDefinition;
+import dev.ashlar.master.state.Declarations;
 import dev.ashlar.master.state.Footprint;
-import dev.ashlar.master.state.Footprints;
 import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.QueryFootprint;
 import dev.ashlar.protocol.FileNames;
@@ -278,7 +278,7 @@ class LayeringTest {
           .should()
           .dependOnClassesThat()
           .belongToAnyOf(
-              Footprint.class, Footprints.class, QueryFootprint.class, MetadataState.class);
+              Footprint.class, Declarations.class, QueryFootprint.class, MetadataState.class);
 
   @ArchTest
   static final ArchRule LEADER_PACKAGES_HAVE_NO_CYCLES = acyclic("dev.ashlar.master.leader.(*)..");

@@ -13,12 +13,14 @@ import java.util.List;
 public sealed interface AlertRequest extends MonitorRequest.Alert {
   /** The newest events with an id below {@code before}. Answered by {@link AlertReply.Events}. */
   @Tag(5110)
+  @Needs(Privilege.OBSERVE)
   record ListEvents(long sinceMs, long before, int limit) implements AlertRequest {
     public static final int MAX_LIMIT = 250;
   }
 
   /** Like {@link ListEvents}, with a filter. Answered by {@link AlertReply.FoundEvents}. */
   @Tag(7401)
+  @Needs(Privilege.OBSERVE)
   record FindEvents(EventFilter filter, long before, int limit) implements AlertRequest {}
 
   /**
@@ -26,38 +28,47 @@ public sealed interface AlertRequest extends MonitorRequest.Alert {
    * Answered by {@link AlertReply.Targets} with this target.
    */
   @Tag(7402)
+  @Needs(Privilege.ADMIN)
   record ConfigureTarget(NotifyTarget target) implements AlertRequest {}
 
   /** Answered by {@link AlertReply.Failures}. */
   @Tag(7403)
+  @Needs(Privilege.ADMIN)
   record ListFailures() implements AlertRequest {}
 
   /** Adding a target twice has no effect. Answered by {@link AlertReply.Targets} with this one. */
   @Tag(5111)
+  @Needs(Privilege.ADMIN)
   record AddTarget(NotifyTarget target) implements AlertRequest {}
 
   /** Answered by {@link MasterReply.Done}. */
   @Tag(5112)
+  @Needs(Privilege.ADMIN)
   record RemoveTarget(long id) implements AlertRequest {}
 
   /** Answered by {@link AlertReply.Targets}. */
   @Tag(5113)
+  @Needs(Privilege.ADMIN)
   record ListTargets() implements AlertRequest {}
 
   /** Has each host send a test to a target. Answered by {@link MasterReply.Done}. */
   @Tag(5114)
+  @Needs(Privilege.ADMIN)
   record TestTarget(long id) implements AlertRequest {}
 
   /** Answered by {@link MasterReply.Done}. */
   @Tag(5115)
+  @Needs(Privilege.ADMIN)
   record Acknowledge(Acknowledgement acknowledgement, boolean undo) implements AlertRequest {}
 
   /** Answered by {@link AlertReply.Acknowledgements}. */
   @Tag(5116)
+  @Needs(Privilege.READ_ALL)
   record ListAcknowledgements() implements AlertRequest {}
 
   /** Answered by {@link MasterReply.Done}. */
   @Tag(7302)
+  @Needs(Privilege.ADMIN)
   record NameCluster(String name) implements AlertRequest {}
 
   /**
@@ -69,6 +80,7 @@ public sealed interface AlertRequest extends MonitorRequest.Alert {
    *     ignores it
    */
   @Tag(5117)
+  @Needs(Privilege.SERVER)
   record PollDeliveries(
       boolean master,
       String name,
@@ -93,6 +105,7 @@ public sealed interface AlertRequest extends MonitorRequest.Alert {
    * after a time. Answered by {@link AlertReply.Told}.
    */
   @Tag(5118)
+  @Needs(Privilege.SERVER)
   record GetMasterTold(long sinceMs) implements AlertRequest {}
 
   /**

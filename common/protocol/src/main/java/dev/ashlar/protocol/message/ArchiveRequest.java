@@ -14,10 +14,12 @@ public sealed interface ArchiveRequest extends ChunkRequest.Archive {
 
   /** Answered by {@link ChunkReply.ArchiveFiles}. */
   @Tag(6600)
+  @Needs(Privilege.OBSERVE)
   record ListArchive(long disk) implements ArchiveRequest {}
 
   /** Answered by {@link ChunkReply.ArchiveDone}, with the bytes that exist as its payload. */
   @Tag(6601)
+  @Needs(Privilege.OBSERVE)
   record ReadArchive(long disk, String name, long offset, int length) implements ArchiveRequest {}
 
   /**
@@ -25,10 +27,12 @@ public sealed interface ArchiveRequest extends ChunkRequest.Archive {
    * file ends at the offset. Answered by {@link ChunkReply.ArchiveDone}.
    */
   @Tag(6602)
+  @Needs(Privilege.MASTER)
   record AppendArchive(long disk, long cluster, String name, long offset)
       implements ArchiveRequest {}
 
   /** Answered by {@link ChunkReply.ArchiveDone}, also if the files are missing. */
   @Tag(6603)
+  @Needs(Privilege.MASTER)
   record DeleteArchive(long disk, long cluster, List<String> names) implements ArchiveRequest {}
 }

@@ -29,6 +29,7 @@ public sealed interface ChunkRequest extends Message {
    *     answered by {@link ChunkReply.Written} (not yet durable)
    */
   @Tag(500)
+  @Needs(Privilege.WRITE_FILES)
   record WriteBlock(
       BlockKey block,
       long disk,
@@ -46,6 +47,7 @@ public sealed interface ChunkRequest extends Message {
    * (length == keep of base). Answered by Sealed.
    */
   @Tag(501)
+  @Needs(Privilege.WRITE_FILES)
   record SealBlock(
       BlockKey block, long disk, long group, BlockToken token, long base, long keep, long length)
       implements ChunkRequest {}
@@ -55,6 +57,7 @@ public sealed interface ChunkRequest extends Message {
    * ChunkReply.BlockData} with the bytes as payload.
    */
   @Tag(502)
+  @Needs(Privilege.ANY)
   record ReadBlock(BlockKey block, long disk, BlockToken token, long offset, int length)
       implements ChunkRequest {}
 
@@ -64,6 +67,7 @@ public sealed interface ChunkRequest extends Message {
    * one by one, to learn their errors.
    */
   @Tag(3020)
+  @Needs(Privilege.ANY)
   record ReadBlocks(List<ReadBlock> reads) implements ChunkRequest {
     public static final int MAX_READS = 32;
 
@@ -79,6 +83,7 @@ public sealed interface ChunkRequest extends Message {
    * @param summed those among them whose contribution is wanted
    */
   @Tag(5900)
+  @Needs(Privilege.CHUNK_SERVER)
   record SumBlocks(
       MasterReply.Task.Rebuild task, int[] sources, int[] summed, long offset, int length)
       implements ChunkRequest {}
@@ -90,12 +95,14 @@ public sealed interface ChunkRequest extends Message {
    * @param crcs the checksums of all slices of the block if the sender knows them, and else none
    */
   @Tag(7010)
+  @Needs(Privilege.ADMIN)
   record RepairBlock(long group, BlockKey block, int[] slices, int[] crcs) implements ChunkRequest {
     public static final int MAX_SLICES = 256;
   }
 
   /** Length and checksums of a block. Answered by {@link ChunkReply.BlockInfo}. */
   @Tag(503)
+  @Needs(Privilege.ANY)
   record StatBlock(BlockKey block, long disk, BlockToken token) implements ChunkRequest {}
 
   /**
@@ -103,6 +110,7 @@ public sealed interface ChunkRequest extends Message {
    * chunk. Answered by {@link ChunkReply.Blocks}.
    */
   @Tag(504)
+  @Needs(Privilege.READ_ALL)
   record ListBlocks(long disk, BlockToken token, BlockKey after, int limit)
       implements ChunkRequest {}
 
@@ -116,6 +124,7 @@ public sealed interface ChunkRequest extends Message {
    * @param chunk the staged chunk, whose block {@code index} this server stores
    */
   @Tag(2123)
+  @Needs(Privilege.MASTER)
   record FoldJournal(
       BlockToken token,
       List<BlockPlace> replicas,
@@ -131,13 +140,16 @@ public sealed interface ChunkRequest extends Message {
 
   /** Answered by {@link ChunkReply.ServerState}. */
   @Tag(505)
+  @Needs(Privilege.ANY)
   record GetServerState() implements ChunkRequest {}
 
   /** Like {@link MonitorRequest.CallBack}. */
   @Tag(6950)
+  @Needs(Privilege.MASTER)
   record CallMaster(String address) implements ChunkRequest {}
 
   /** Like {@link AlertRequest.GetMasterTold}. */
   @Tag(5119)
+  @Needs(Privilege.SERVER)
   record GetServerTold(long sinceMs) implements ChunkRequest {}
 }

@@ -22,16 +22,19 @@ public sealed interface Command {
    * MasterReply.Done}.
    */
   @Tag(1)
+  @Needs(Privilege.READ_FILES)
   record OpenSession(String host) implements Command {}
 
   /**
    * A client's last command: releases its leases and discards its stored results. Answered by Done.
    */
   @Tag(2)
+  @Needs(Privilege.READ_FILES)
   record CloseSession() implements Command {}
 
   /** Answered by {@link MasterReply.AttrReply}. */
   @Tag(3)
+  @Needs(Privilege.WRITE_FILES)
   record Mkdir(long parent, String name, int mode, int uid, int gid) implements Command {}
 
   /**
@@ -41,6 +44,7 @@ public sealed interface Command {
    * @param policy text form, or empty to inherit from the directory or else the cluster
    */
   @Tag(4)
+  @Needs(Privilege.WRITE_FILES)
   record Create(
       long parent, String name, int mode, int uid, int gid, boolean exclusive, String policy)
       implements Command {}
@@ -54,6 +58,7 @@ public sealed interface Command {
    * @param groups leader fills: placement group of each of the chunks
    */
   @Tag(5)
+  @Needs(Privilege.WRITE_FILES)
   record Stage(
       long policyParent, int mode, int uid, int gid, String policy, int chunks, long[] groups)
       implements Command {}
@@ -62,6 +67,7 @@ public sealed interface Command {
    * Acquires a file's write lease. LEASE_LOST names the holder if there is one. Answered by Opened.
    */
   @Tag(6)
+  @Needs(Privilege.WRITE_FILES)
   record AcquireLease(long inode) implements Command {}
 
   /**
@@ -73,6 +79,7 @@ public sealed interface Command {
    * @param groups leader fills
    */
   @Tag(7)
+  @Needs(Privilege.WRITE_FILES)
   record Allocate(
       long inode,
       long epoch,
@@ -94,6 +101,7 @@ public sealed interface Command {
    * @param release also release the lease
    */
   @Tag(8)
+  @Needs(Privilege.WRITE_FILES)
   record Commit(
       long inode,
       long epoch,
@@ -123,6 +131,7 @@ public sealed interface Command {
    * @param groups leader fills: the placement group of that chunk
    */
   @Tag(19)
+  @Needs(Privilege.WRITE_FILES)
   record CommitPack(
       long inode,
       long epoch,
@@ -158,6 +167,7 @@ public sealed interface Command {
 
   /** Releases the lease and drops the chunks staged under it. Answered by Done. */
   @Tag(9)
+  @Needs(Privilege.WRITE_FILES)
   record ReleaseLease(long inode, long epoch) implements Command {}
 
   /**
@@ -165,14 +175,17 @@ public sealed interface Command {
    * then no other client may hold one. Answered by AttrReply.
    */
   @Tag(10)
+  @Needs(Privilege.WRITE_FILES)
   record Truncate(long inode, long epoch, long size, long modifiedNs) implements Command {}
 
   /** Answered by Done. */
   @Tag(11)
+  @Needs(Privilege.WRITE_FILES)
   record Unlink(long parent, String name) implements Command {}
 
   /** Answered by Done. */
   @Tag(12)
+  @Needs(Privilege.WRITE_FILES)
   record Rmdir(long parent, String name) implements Command {}
 
   /**
@@ -180,20 +193,24 @@ public sealed interface Command {
    * Answered by Done.
    */
   @Tag(13)
+  @Needs(Privilege.WRITE_FILES)
   record Rename(
       long parent, String name, long newParent, String newName, boolean noReplace, boolean exchange)
       implements Command {}
 
   /** Answered by AttrReply. */
   @Tag(14)
+  @Needs(Privilege.WRITE_FILES)
   record Symlink(long parent, String name, String target, int uid, int gid) implements Command {}
 
   /** Another name for a file. Answered by AttrReply. */
   @Tag(15)
+  @Needs(Privilege.WRITE_FILES)
   record HardLink(long inode, long parent, String name) implements Command {}
 
   /** Sets what {@code mask} names; times are ns since 1970. Answered by AttrReply. */
   @Tag(16)
+  @Needs(Privilege.WRITE_FILES)
   record SetAttr(long inode, int mask, int mode, int uid, int gid, long accessedNs, long modifiedNs)
       implements Command {
     public static final int MODE = 1;
@@ -211,11 +228,13 @@ public sealed interface Command {
    * @param replace fail with NO_ATTRIBUTE if it is not
    */
   @Tag(17)
+  @Needs(Privilege.WRITE_FILES)
   record SetXattr(long inode, String name, byte[] value, boolean create, boolean replace)
       implements Command {}
 
   /** Answered by Done. */
   @Tag(18)
+  @Needs(Privilege.WRITE_FILES)
   record RemoveXattr(long inode, String name) implements Command {}
 
   /**
@@ -224,6 +243,7 @@ public sealed interface Command {
    * @param policy text form, or empty to inherit from the directory or else the cluster
    */
   @Tag(20)
+  @Needs(Privilege.WRITE_FILES)
   record Mknod(long parent, String name, int mode, int uid, int gid, String policy)
       implements Command {}
 
@@ -235,6 +255,7 @@ public sealed interface Command {
    *     expected}
    */
   @Tag(3000)
+  @Needs(Privilege.WRITE_FILES)
   record BreakLease(long inode, String attribute, byte[] expected) implements Command {}
 
   /**
@@ -245,6 +266,7 @@ public sealed interface Command {
    * @param log the inode of the volume's log
    */
   @Tag(4600)
+  @Needs(Privilege.WRITE_FILES)
   record Detach(Unlink link, long expected, long log, List<CommitFiles.Xattr> xattrs)
       implements Command {}
 
@@ -253,6 +275,7 @@ public sealed interface Command {
    * command. Otherwise it changes nothing, and fails with CONFLICT and the reason TARGET_CHANGED.
    */
   @Tag(8300)
+  @Needs(Privilege.WRITE_FILES)
   record Guarded(List<Precondition> conditions, Command command) implements Command {
     /** The maximum number of conditions. */
     public static final int MAX_CONDITIONS = 256;

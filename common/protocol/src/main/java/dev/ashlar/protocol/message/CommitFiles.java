@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param next chunks to stage afterwards; skipped without an error if they cannot be placed
  */
 @Tag(3001)
+@Needs(Privilege.WRITE_FILES)
 public record CommitFiles(
     long inode,
     long epoch,

@@ -77,6 +77,7 @@ public sealed interface ExtentCommand extends Command.Extension {
    *     answers CONFLICT if it has none. It does not log this field
    */
   @Tag(1000)
+  @Needs(Privilege.WRITE_FILES)
   record AllocateChunks(
       long inode,
       long epoch,
@@ -113,6 +114,7 @@ public sealed interface ExtentCommand extends Command.Extension {
    * sending a number again replaces that part. Answered by {@link MasterReply.Done}.
    */
   @Tag(1001)
+  @Needs(Privilege.WRITE_FILES)
   record StageEdits(long inode, long epoch, int part, List<CommittedChunk> chunks, List<Edit> edits)
       implements ExtentCommand {}
 
@@ -130,6 +132,7 @@ public sealed interface ExtentCommand extends Command.Extension {
    * @param next chunks to stage afterwards; skipped without an error if they cannot be placed
    */
   @Tag(1002)
+  @Needs(Privilege.WRITE_FILES)
   record CommitExtents(
       long inode,
       long epoch,
@@ -154,6 +157,7 @@ public sealed interface ExtentCommand extends Command.Extension {
    *     false: a prefix of bounded cost, after which the caller sends the rest
    */
   @Tag(1003)
+  @Needs(Privilege.WRITE_FILES)
   record CloneRange(
       long inode,
       long epoch,
@@ -184,6 +188,7 @@ public sealed interface ExtentCommand extends Command.Extension {
    * @param inode any file leased by the caller, usually unnamed, under which the chunks are staged
    */
   @Tag(1004)
+  @Needs(Privilege.WRITE_FILES)
   record Relocate(long inode, long epoch, List<CommittedChunk> chunks, List<Move> moves)
       implements ExtentCommand {}
 
@@ -196,6 +201,7 @@ public sealed interface ExtentCommand extends Command.Extension {
    *     counts as chosen
    */
   @Tag(1005)
+  @Needs(Privilege.WRITE_FILES)
   record SetFilePolicy(long inode, String policy, String outgrown) implements ExtentCommand {
     public SetFilePolicy(long inode, String policy) {
       this(inode, policy, "");
@@ -204,6 +210,7 @@ public sealed interface ExtentCommand extends Command.Extension {
 
   /** Like {@link SetFilePolicy}, also for a locked object, which cannot get less parity. */
   @Tag(4507)
+  @Needs(Privilege.WRITE_ALL)
   record Transition(SetFilePolicy change) implements ExtentCommand {}
 
   /**
@@ -214,6 +221,7 @@ public sealed interface ExtentCommand extends Command.Extension {
    * @param bytes the length of its committed prefix
    */
   @Tag(5500)
+  @Needs(Privilege.WRITE_FILES)
   record KeepPart(long inode, long epoch, long directory, String name, String source, long bytes)
       implements ExtentCommand {}
 
@@ -224,6 +232,7 @@ public sealed interface ExtentCommand extends Command.Extension {
    * @param fences whether to take it from a writer that may be alive
    */
   @Tag(5501)
+  @Needs(Privilege.WRITE_FILES)
   record ResumePart(long directory, String name, String source, int uid, boolean fences)
       implements ExtentCommand {}
 
@@ -234,6 +243,7 @@ public sealed interface ExtentCommand extends Command.Extension {
    * {@code files}.
    */
   @Tag(6500)
+  @Needs(Privilege.WRITE_FILES)
   record Freeze(long directory, int uid, int gid, List<File> files) implements ExtentCommand {
     public static final int MAX_FILES = 64;
 
@@ -255,6 +265,7 @@ public sealed interface ExtentCommand extends Command.Extension {
    * by {@link MasterReply.AttrReply}.
    */
   @Tag(6501)
+  @Needs(Privilege.MASTER)
   record ReplaceSnapshot(long inode, long expectedVersion, long source, CommitFiles.Xattr xattr)
       implements ExtentCommand {}
 
@@ -267,6 +278,7 @@ public sealed interface ExtentCommand extends Command.Extension {
    *     the directory
    */
   @Tag(6502)
+  @Needs(Privilege.WRITE_FILES)
   record UnlinkStoreFiles(long directory, long expectedVersion, List<String> names)
       implements ExtentCommand {
     public static final int MAX_NAMES = 16;

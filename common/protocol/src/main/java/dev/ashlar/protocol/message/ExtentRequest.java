@@ -10,6 +10,7 @@ public sealed interface ExtentRequest extends MasterRequest.Content {
 
   /** {@link GetExtents} of the current version of a path, from offset 0. */
   @Tag(1010)
+  @Needs(Privilege.READ_FILES)
   record OpenExtents(String path, boolean followLast, int limit, long client)
       implements ExtentRequest {}
 
@@ -22,6 +23,7 @@ public sealed interface ExtentRequest extends MasterRequest.Content {
    * @param client if not 0, the version is pinned for one lease term; see {@link Renew}
    */
   @Tag(1011)
+  @Needs(Privilege.READ_FILES)
   record GetExtents(long inode, long version, long offset, long length, int limit, long client)
       implements ExtentRequest {}
 
@@ -30,10 +32,12 @@ public sealed interface ExtentRequest extends MasterRequest.Content {
 
   /** Renews leases and pins for one lease term. Answered by {@link MasterReply.Alive}. */
   @Tag(1012)
+  @Needs(Privilege.READ_FILES)
   record Renew(long client, long[] epochs, List<Pin> pins) implements ExtentRequest {}
 
   /** Answered by {@link ExtentReply.FileUsage}. */
   @Tag(1013)
+  @Needs(Privilege.READ_FILES)
   record GetUsage(long inode) implements ExtentRequest {}
 
   /**
@@ -41,6 +45,7 @@ public sealed interface ExtentRequest extends MasterRequest.Content {
    * answered by {@link ExtentReply.VersionLeased}.
    */
   @Tag(4300)
+  @Needs(Privilege.READ_FILES)
   record LeaseVersion(long inode) implements ExtentRequest {
     public static final Duration TERM = Duration.ofMillis(50);
   }
@@ -50,6 +55,7 @@ public sealed interface ExtentRequest extends MasterRequest.Content {
    * Answered by {@link ExtentReply.FileCandidates}.
    */
   @Tag(1014)
+  @Needs(Privilege.READ_ALL)
   record ListFileCandidates(long after, int limit) implements ExtentRequest {}
 
   /**
@@ -57,6 +63,7 @@ public sealed interface ExtentRequest extends MasterRequest.Content {
    * by {@link ExtentReply.ChunkCandidates}.
    */
   @Tag(1015)
+  @Needs(Privilege.READ_ALL)
   record ListChunkCandidates(long after, int limit) implements ExtentRequest {}
 
   /**
@@ -64,10 +71,12 @@ public sealed interface ExtentRequest extends MasterRequest.Content {
    * ExtentReply.ChunkCandidates}, each with the policy that it should get.
    */
   @Tag(3107)
+  @Needs(Privilege.READ_ALL)
   record ListFrozenNarrowChunks(long after, int limit) implements ExtentRequest {}
 
   /** Answered by {@link ExtentReply.LiveRanges}, or NOT_FOUND once nothing refers to the chunk. */
   @Tag(1016)
+  @Needs(Privilege.READ_FILES)
   record GetLiveRanges(long group, long chunk) implements ExtentRequest {}
 
   /**
@@ -77,6 +86,7 @@ public sealed interface ExtentRequest extends MasterRequest.Content {
    * @param limit most files in the answer
    */
   @Tag(1017)
+  @Needs(Privilege.READ_ALL)
   record ScanContent(long inode, long offset, int limit) implements ExtentRequest {
     /** The first page of all files. */
     public static ScanContent all(int limit) {
@@ -89,5 +99,6 @@ public sealed interface ExtentRequest extends MasterRequest.Content {
    * Answered by {@link ExtentReply.ChunkState}.
    */
   @Tag(1018)
+  @Needs(Privilege.READ_ALL)
   record InspectChunk(long group, long chunk) implements ExtentRequest {}
 }

@@ -6,6 +6,7 @@ import java.util.List;
 public sealed interface FeatureRequest extends MasterRequest.Content {
   /** Answered by {@link FeatureReply.Features}. */
   @Tag(1030)
+  @Needs(Privilege.ANY)
   record GetFeatures() implements FeatureRequest {}
 
   /**
@@ -15,5 +16,6 @@ public sealed interface FeatureRequest extends MasterRequest.Content {
    * @param ignoredServers chunk servers that are gone for good and need not report
    */
   @Tag(1031)
+  @Needs(Privilege.ADMIN)
   record Upgrade(List<String> ignoredServers) implements FeatureRequest {}
 }

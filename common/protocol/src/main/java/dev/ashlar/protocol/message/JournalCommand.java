@@ -11,6 +11,7 @@ public sealed interface JournalCommand extends Command.Extension {
    * @param disks empty from the client; the leader fills in m+1 disks of that group, or SSDs
    */
   @Tag(2100)
+  @Needs(Privilege.WRITE_FILES)
   record OpenJournal(long inode, long epoch, long baseVersion, long group, long[] disks)
       implements JournalCommand {}
 }

@@ -6,10 +6,12 @@ public sealed interface JournalRequest extends MasterRequest.Journal {
    * Answered by {@link MasterReply.Done} if the journal and its lease are open, else by CONFLICT.
    */
   @Tag(2100)
+  @Needs(Privilege.WRITE_FILES)
   record ConfirmJournal(long journal) implements JournalRequest {}
 
   /** Answered by {@link JournalReply.Journals}. */
   @Tag(2101)
+  @Needs(Privilege.READ_ALL)
   record ListJournals() implements JournalRequest {}
 
   /**
@@ -17,5 +19,6 @@ public sealed interface JournalRequest extends MasterRequest.Journal {
    * Answered by {@link MasterReply.Text}.
    */
   @Tag(2102)
+  @Needs(Privilege.ADMIN)
   record SalvageJournal(long inode) implements JournalRequest {}
 }

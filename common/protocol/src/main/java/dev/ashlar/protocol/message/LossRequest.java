@@ -7,6 +7,7 @@ import java.util.List;
 public sealed interface LossRequest extends MasterRequest.Loss {
   /** From the server that is to salvage a block. Answered by {@link LossReply.SalvagePlan}. */
   @Tag(7000)
+  @Needs(Privilege.CHUNK_SERVER)
   record PlanSalvage(long group, BlockKey block) implements LossRequest {}
 
   /**
@@ -15,6 +16,7 @@ public sealed interface LossRequest extends MasterRequest.Loss {
    * @param gains copied from the {@link LossReply.SalvagePlan}
    */
   @Tag(7001)
+  @Needs(Privilege.CHUNK_SERVER)
   record Salvaged(long group, BlockKey block, long disk, SalvageResult result, long gains)
       implements LossRequest {}
 
@@ -34,20 +36,24 @@ public sealed interface LossRequest extends MasterRequest.Loss {
 
   /** Asks for the remains of a chunk. Answered by {@link LossReply.Located}. */
   @Tag(7002)
+  @Needs(Privilege.ADMIN)
   record LocateRemains(Chunk chunk) implements LossRequest {}
 
   /** Accepts what these chunks have lost so far. Answered by {@link LossReply.Chunks}. */
   @Tag(7003)
+  @Needs(Privilege.ADMIN)
   record AcceptLoss(List<Chunk> chunks) implements LossRequest {
     public static final int MAX_CHUNKS = 200;
   }
 
   /** Lists one page of the accepted losses. Answered by {@link LossReply.Chunks}. */
   @Tag(7004)
+  @Needs(Privilege.READ_ALL)
   record ListAccepted(Chunk after) implements LossRequest {}
 
   /** Adds a finished repair or acceptance to the cluster's events. Answered by Done. */
   @Tag(7005)
+  @Needs(Privilege.ADMIN)
   record NoteOutcome(boolean accepted, long bytes, long files, String firstPath)
       implements LossRequest {}
 

@@ -51,14 +51,17 @@ public sealed interface MasterRequest extends Message {
    * followLast}). Answered by {@link MasterReply.Resolved}.
    */
   @Tag(101)
+  @Needs(Privilege.READ_FILES)
   record Resolve(String path, boolean followLast) implements MasterRequest {}
 
   /** Answered by AttrReply. */
   @Tag(102)
+  @Needs(Privilege.READ_FILES)
   record Lookup(long parent, String name) implements MasterRequest {}
 
   /** Answered by AttrReply. */
   @Tag(103)
+  @Needs(Privilege.READ_FILES)
   record GetAttr(long inode) implements MasterRequest {}
 
   /**
@@ -66,18 +69,22 @@ public sealed interface MasterRequest extends Message {
    * limit} (up to 10,000). Answered by {@link MasterReply.Entries}.
    */
   @Tag(104)
+  @Needs(Privilege.READ_FILES)
   record ReadDir(long inode, String after, int limit) implements MasterRequest {}
 
   /** Answered by {@link MasterReply.Text}. */
   @Tag(105)
+  @Needs(Privilege.READ_FILES)
   record ReadLink(long inode) implements MasterRequest {}
 
   /** Answered by {@link MasterReply.Bytes}. */
   @Tag(106)
+  @Needs(Privilege.READ_FILES)
   record GetXattr(long inode, String name) implements MasterRequest {}
 
   /** Answered by {@link MasterReply.Names}. */
   @Tag(107)
+  @Needs(Privilege.READ_FILES)
   record ListXattrs(long inode) implements MasterRequest {}
 
   /**
@@ -88,6 +95,7 @@ public sealed interface MasterRequest extends Message {
    * @param inode if not 0, a file or directory whose policy takes the place of {@code policy}
    */
   @Tag(109)
+  @Needs(Privilege.READ_FILES)
   record StatFs(String policy, long inode) implements MasterRequest {
     public StatFs() {
       this("", 0);
@@ -96,6 +104,7 @@ public sealed interface MasterRequest extends Message {
 
   /** Answered by {@link MasterReply.InventoryReply}. */
   @Tag(1100)
+  @Needs(Privilege.READ_ALL)
   record GetInventory() implements MasterRequest {}
 
   /**
@@ -103,22 +112,26 @@ public sealed interface MasterRequest extends Message {
    * the cluster.
    */
   @Tag(110)
+  @Needs(Privilege.ANY)
   record GetStatus() implements MasterRequest {}
 
   /** Answered by {@link MasterReply.HealthReply}. */
   @Tag(1200)
+  @Needs(Privilege.READ_FILES)
   record GetHealth() implements MasterRequest {}
 
   /**
    * The files that are unreadable without these disks. Answered by {@link MasterReply.RiskReply}.
    */
   @Tag(1201)
+  @Needs(Privilege.READ_ALL)
   record GetRisk(long[] disks, RiskPage.Cursor from) implements MasterRequest {}
 
   /**
    * A reader found this block unreadable. The master has it checked and rebuilt. Answered by Done.
    */
   @Tag(113)
+  @Needs(Privilege.ANY)
   record ReportBad(BlockKey block, long disk, String reason) implements MasterRequest {}
 
   /**
@@ -126,6 +139,7 @@ public sealed interface MasterRequest extends Message {
    * MasterReply.TokenReply}.
    */
   @Tag(114)
+  @Needs(Privilege.READ_ALL)
   record GetToken() implements MasterRequest {}
 
   /** Requests about revoked identities. */
@@ -158,6 +172,7 @@ public sealed interface MasterRequest extends Message {
    * RAFT-ADDRESS CLIENT-ADDRESS}. Answered by Text.
    */
   @Tag(115)
+  @Needs(Privilege.ADMIN)
   record Administer(String action, List<String> arguments) implements MasterRequest {}
 
   /**
@@ -167,6 +182,7 @@ public sealed interface MasterRequest extends Message {
    * @param incarnation random number of the caller's directory, not 0
    */
   @Tag(116)
+  @Needs(Privilege.MASTER)
   record Introduce(String name, long incarnation) implements MasterRequest {}
 
   /**
@@ -176,6 +192,7 @@ public sealed interface MasterRequest extends Message {
    * @param blocks as {@link ChunkRequest.ListBlocks} gave them
    */
   @Tag(117)
+  @Needs(Privilege.READ_ALL)
   record ExplainBlocks(long disk, List<BlockEntry> blocks) implements MasterRequest {}
 
   /**
@@ -186,6 +203,7 @@ public sealed interface MasterRequest extends Message {
    * @param incarnation random number of the caller's directory, not 0
    */
   @Tag(120)
+  @Needs(Privilege.MASTER)
   record Join(String name, long incarnation) implements MasterRequest {}
 
   /** Requests about file content and its format. */
@@ -210,6 +228,7 @@ public sealed interface MasterRequest extends Message {
    * @param encrypted whether it refuses disks that are not encrypted
    */
   @Tag(150)
+  @Needs(Privilege.CHUNK_SERVER)
   record Heartbeat(
       String server,
       String address,
@@ -350,6 +369,7 @@ public sealed interface MasterRequest extends Message {
 
   /** Digest of all blocks of each group on a disk. Answered by {@link MasterReply.ReportWanted}. */
   @Tag(151)
+  @Needs(Privilege.CHUNK_SERVER)
   record BlockDigests(String server, long disk, List<GroupDigest> groups)
       implements MasterRequest {}
 
@@ -362,6 +382,7 @@ public sealed interface MasterRequest extends Message {
    * @param to end of the range, not in it; 0 if it has none
    */
   @Tag(152)
+  @Needs(Privilege.CHUNK_SERVER)
   record BlockReport(
       String server,
       long disk,

@@ -16,6 +16,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * @param readMicros the sum of their times
    */
   @Tag(2400)
+  @Needs(Privilege.CHUNK_SERVER)
   record ReportTraffic(
       String server,
       long readRate,
@@ -33,14 +34,17 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
 
   /** Answered by {@link MonitorReply.History}. */
   @Tag(6400)
+  @Needs(Privilege.READ_ALL)
   record GetHistory(HistoryPeriod period) implements MonitorRequest {}
 
   /** Answered by {@link MonitorReply.Forecasts}. */
   @Tag(6402)
+  @Needs(Privilege.READ_ALL)
   record GetForecasts() implements MonitorRequest {}
 
   /** Answered by {@link MonitorReply.Activity}. */
   @Tag(2401)
+  @Needs(Privilege.READ_ALL)
   record GetActivity() implements MonitorRequest {}
 
   /**
@@ -50,6 +54,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * @param login whether a secure cluster should return a one-time login link for the caller
    */
   @Tag(2402)
+  @Needs(Privilege.ADMIN)
   record GetConsole(boolean login) implements MonitorRequest {}
 
   /**
@@ -57,6 +62,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * while it starts, with a {@link MasterReply.Text} that is empty if there is no such task.
    */
   @Tag(2490)
+  @Needs(Privilege.OBSERVE)
   record GetProgress() implements MonitorRequest {}
 
   /**
@@ -67,6 +73,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * @param codes the error code of each failure; empty before 0.7.0
    */
   @Tag(4190)
+  @Needs(Privilege.WRITE_FILES)
   record ReportJob(JobStatus status, List<String> failures, List<ErrorCode> codes)
       implements MonitorRequest {
     public static final int MAX_FAILURES = 100;
@@ -83,6 +90,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * @param backupEveryMs how often it takes a metadata backup; 0 for never, as from release 0.7.0
    */
   @Tag(4198)
+  @Needs(Privilege.MASTER)
   record CheckIn(String master, List<ReportJob> jobs, long backupEveryMs)
       implements MonitorRequest {
     /** An assignment ends this long after the check-in. */
@@ -96,6 +104,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * @param backlogs at most {@link #MAX_BACKLOGS}, the longest delays first
    */
   @Tag(4200)
+  @Needs(Privilege.MASTER)
   record ReportVolumes(
       HealthReport.Provisioning totals, long unallocatedSsdBytes, List<VolumeBacklog> backlogs)
       implements MonitorRequest {
@@ -129,18 +138,22 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
 
   /** Answered by {@link MonitorReply.Jobs}. */
   @Tag(4201)
+  @Needs(Privilege.READ_ALL)
   record ListJobs() implements MonitorRequest {}
 
   /** Answered by {@link MonitorReply.TrustedTime}. */
   @Tag(4191)
+  @Needs(Privilege.READ_FILES)
   record GetTrustedTime() implements MonitorRequest {}
 
   /** Answered by {@link MonitorReply.Ssds}. */
   @Tag(4250)
+  @Needs(Privilege.READ_FILES)
   record GetSsds() implements MonitorRequest {}
 
   /** Answered by {@link MonitorReply.Disks}. */
   @Tag(5100)
+  @Needs(Privilege.READ_ALL)
   record GetDiskDetails() implements MonitorRequest {}
 
   /**
@@ -149,18 +162,22 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * @param disks those that are assumed to fail together; none to ask about each disk and each host
    */
   @Tag(6100)
+  @Needs(Privilege.READ_FILES)
   record GetAbsorptions(long[] disks) implements MonitorRequest {}
 
   /** Answered by {@link MonitorReply.Backlog}. */
   @Tag(6102)
+  @Needs(Privilege.READ_FILES)
   record GetBacklog() implements MonitorRequest {}
 
   /** Asks for health, grouped by cause. Answered by {@link MonitorReply.Diagnosis}. */
   @Tag(7300)
+  @Needs(Privilege.READ_FILES)
   record GetDiagnosis() implements MonitorRequest {}
 
   /** Answered by {@link MonitorReply.PolicyMargins}. */
   @Tag(7303)
+  @Needs(Privilege.READ_FILES)
   record GetPolicyMargins() implements MonitorRequest {}
 
   /**
@@ -168,10 +185,12 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * by {@link MonitorReply.MasterAddresses}.
    */
   @Tag(5102)
+  @Needs(Privilege.READ_FILES)
   record ReportClient(ClientProcess process) implements MonitorRequest {}
 
   /** Answered by {@link MonitorReply.Processes}. */
   @Tag(5103)
+  @Needs(Privilege.READ_ALL)
   record ListProcesses() implements MonitorRequest {}
 
   /** Requests about events and notifications. */
@@ -179,6 +198,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
 
   /** Answered by {@link MonitorReply.MasterAddresses}. */
   @Tag(5700)
+  @Needs(Privilege.ANY)
   record GetMasterAddresses() implements MonitorRequest {}
 
   /**
@@ -189,6 +209,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * @param missing the members that the sender would not find after a restart
    */
   @Tag(5702)
+  @Needs(Privilege.MASTER)
   record AnnounceMaster(String group, String name, String clientAddress, List<String> missing)
       implements MonitorRequest {}
 
@@ -197,10 +218,12 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * MasterReply.Text} that says why the connection failed, or is empty.
    */
   @Tag(6951)
+  @Needs(Privilege.MASTER)
   record CallBack(String master, String address) implements MonitorRequest {}
 
   /** Any master answers, with {@link MonitorReply.Links}. */
   @Tag(6952)
+  @Needs(Privilege.MASTER)
   record SurveyLinks() implements MonitorRequest {}
 
   /**
@@ -211,6 +234,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    *     this
    */
   @Tag(5790)
+  @Needs(Privilege.MASTER)
   record RejoinMaster(String name, String raftAddress, String clientAddress, int masters)
       implements MonitorRequest {}
 
@@ -219,5 +243,6 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * MasterReply.Text} with the reason, which is empty if it need not.
    */
   @Tag(5791)
+  @Needs(Privilege.CHUNK_SERVER)
   record GetEvictionObstacle(String server) implements MonitorRequest {}
 }

@@ -19,6 +19,7 @@ public sealed interface NodeRequest extends MasterRequest.Node {
    * @param query null to check only the links
    */
   @Tag(3030)
+  @Needs(Privilege.READ_FILES)
   record Query(long client, List<Link> links, @Nullable MasterRequest query)
       implements NodeRequest {
     /** Whether a request reads names, attributes or content, and so can be the {@link #query}. */
@@ -43,5 +44,6 @@ public sealed interface NodeRequest extends MasterRequest.Node {
 
   /** The last attributes of a deleted file that a reader has pinned. Answered by AttrReply. */
   @Tag(3031)
+  @Needs(Privilege.READ_FILES)
   record GetDeleted(long inode) implements NodeRequest {}
 }

@@ -47,6 +47,7 @@ public sealed interface ObjectCommand extends Command.Extension {
    * @param name its condition is about the object, not the directory
    */
   @Tag(3200)
+  @Needs(Privilege.WRITE_ALL)
   record PutDirectory(CommitFiles.Name name, int uid, int gid) implements ObjectCommand {}
 
   /**
@@ -56,11 +57,13 @@ public sealed interface ObjectCommand extends Command.Extension {
    * @param condition fails with EXISTS if the key has another object
    */
   @Tag(3201)
+  @Needs(Privilege.WRITE_ALL)
   record Remove(long bucket, String key, CommitFiles.Condition condition)
       implements ObjectCommand {}
 
   /** Fails with EXISTS if another key has the name. Answered by Done. */
   @Tag(3202)
+  @Needs(Privilege.REPLICATE)
   record CreateAccessKey(AccessKey key, String secret) implements ObjectCommand {
     /** Omits the secret, because the audit log prints commands. */
     @Override
@@ -71,14 +74,17 @@ public sealed interface ObjectCommand extends Command.Extension {
 
   /** Answered by Done. */
   @Tag(3203)
+  @Needs(Privilege.REPLICATE)
   record RemoveAccessKey(String id) implements ObjectCommand {}
 
   /** Enables or suspends versioning. CONFLICT if the bucket has object lock. Answered by Done. */
   @Tag(4500)
+  @Needs(Privilege.WRITE_ALL)
   record SetVersioning(long bucket, boolean enabled) implements ObjectCommand {}
 
   /** Enables object lock for good. CONFLICT unless versioning is enabled. Answered by Done. */
   @Tag(4501)
+  @Needs(Privilege.WRITE_ALL)
   record SetBucketLock(long bucket, BucketSettings.DefaultRetention retention)
       implements ObjectCommand {}
 
@@ -91,6 +97,7 @@ public sealed interface ObjectCommand extends Command.Extension {
    * @param now leader fills
    */
   @Tag(4502)
+  @Needs(Privilege.WRITE_ALL)
   record Delete(
       long bucket,
       String key,
@@ -107,16 +114,19 @@ public sealed interface ObjectCommand extends Command.Extension {
    * @param now leader fills
    */
   @Tag(4503)
+  @Needs(Privilege.WRITE_ALL)
   record SetRetention(
       long inode, ObjectLock.Mode mode, long untilMs, boolean bypassGovernance, ClockReading now)
       implements ObjectCommand {}
 
   /** Answered by Done. */
   @Tag(4504)
+  @Needs(Privilege.WRITE_ALL)
   record SetLegalHold(long inode, boolean on) implements ObjectCommand {}
 
   /** Like {@link CreateAccessKey}. Gateways that know no limits cannot use such a key. */
   @Tag(4505)
+  @Needs(Privilege.REPLICATE)
   record CreateLimitedKey(CreateAccessKey key, KeyLimits limits) implements ObjectCommand {}
 
   /**
@@ -126,6 +136,7 @@ public sealed interface ObjectCommand extends Command.Extension {
    * @param rules opaque to the masters; empty to remove them
    */
   @Tag(4506)
+  @Needs(Privilege.WRITE_ALL)
   record SetLifecycle(long bucket, byte[] rules) implements ObjectCommand {
     public static final int MAX_BYTES = 128 << 10;
   }
@@ -138,6 +149,7 @@ public sealed interface ObjectCommand extends Command.Extension {
    * @param directory the directory of its key, to make it current; or else 0
    */
   @Tag(5200)
+  @Needs(Privilege.WRITE_FILES)
   record MoveVersion(long inode, long directory) implements ObjectCommand {}
 
   /**
@@ -146,6 +158,7 @@ public sealed interface ObjectCommand extends Command.Extension {
    * feature level 8. Answered by Done.
    */
   @Tag(8200)
+  @Needs(Privilege.WRITE_FILES)
   record SettleRestored(long inode) implements ObjectCommand {}
 
   /**
@@ -153,6 +166,7 @@ public sealed interface ObjectCommand extends Command.Extension {
    * has no latest entry then. It needs feature level 8. Answered by {@link ObjectReply.Placed}.
    */
   @Tag(8201)
+  @Needs(Privilege.WRITE_FILES)
   record HideVersion(long inode) implements ObjectCommand {
     /** The first of its two steps. */
     public MoveVersion move() {
@@ -162,5 +176,6 @@ public sealed interface ObjectCommand extends Command.Extension {
 
   /** A default retention from a key with limits, which --max-limited-lock keeps bounding. */
   @Tag(5303)
+  @Needs(Privilege.WRITE_ALL)
   record SetLimitedBucketLock(SetBucketLock lock) implements ObjectCommand {}
 }

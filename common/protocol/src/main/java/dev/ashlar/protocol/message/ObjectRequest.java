@@ -19,6 +19,7 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
    * @param reader the client for which a file is opened and pinned, or 0
    */
   @Tag(3210)
+  @Needs(Privilege.READ_ALL)
   record Find(String root, String bucket, String key, List<String> xattrs, long reader)
       implements ObjectRequest {}
 
@@ -30,6 +31,7 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
    * @param from the lowest key to list, in UTF-8
    */
   @Tag(3211)
+  @Needs(Privilege.READ_ALL)
   record ListObjects(long bucket, String prefix, String delimiter, byte[] from, int limit)
       implements ObjectRequest {
     /** The key of the deepest directory that contains all keys with the prefix. */
@@ -40,6 +42,7 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
 
   /** Answered by {@link ObjectReply.AccessKeys}. */
   @Tag(3212)
+  @Needs(Privilege.ADMIN)
   record ListAccessKeys() implements ObjectRequest {}
 
   /**
@@ -49,6 +52,7 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
    * Answered by {@link ObjectReply.Verified}.
    */
   @Tag(3213)
+  @Needs(Privilege.WRITE_ALL)
   record Verify(String id, String scope, String text, String signature) implements ObjectRequest {}
 
   /**
@@ -59,6 +63,7 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
    * @param version empty for the latest
    */
   @Tag(4510)
+  @Needs(Privilege.READ_ALL)
   record ResolveObject(Find find, String version) implements ObjectRequest {}
 
   /**
@@ -67,6 +72,7 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
    * Answered by {@link ObjectReply.Page}.
    */
   @Tag(4511)
+  @Needs(Privilege.READ_ALL)
   record ListVersions(ListObjects range) implements ObjectRequest {}
 
   /**
@@ -75,18 +81,22 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
    * @param signature with an empty scope for Signature Version 2, which gives no signing key
    */
   @Tag(4512)
+  @Needs(Privilege.WRITE_ALL)
   record Authenticate(Verify signature) implements ObjectRequest {}
 
   /** Answered by {@link ObjectReply.LimitedKeys}. */
   @Tag(4513)
+  @Needs(Privilege.ADMIN)
   record ListKeyLimits() implements ObjectRequest {}
 
   /** Answered by {@link ObjectReply.ExportedKeys}. */
   @Tag(7102)
+  @Needs(Privilege.REPLICATE)
   record ExportAccessKeys() implements ObjectRequest {}
 
   /** Answered by {@link ObjectReply.Lifecycle}. */
   @Tag(4514)
+  @Needs(Privilege.READ_ALL)
   record GetLifecycle(long bucket) implements ObjectRequest {}
 
   /**
@@ -94,10 +104,12 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
    * ObjectReply.Lifecycles}, which is empty at the end.
    */
   @Tag(4515)
+  @Needs(Privilege.READ_ALL)
   record ListLifecycles(long after) implements ObjectRequest {}
 
   /** Answered by {@link ObjectReply.Encryption}. */
   @Tag(4516)
+  @Needs(Privilege.READ_ALL)
   record GetEncryption() implements ObjectRequest {}
 
   /**
@@ -105,5 +117,6 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
    * {@link ObjectReply.LockBuckets}, which is empty at the end.
    */
   @Tag(5210)
+  @Needs(Privilege.READ_ALL)
   record ListLockBuckets(long directory, long after) implements ObjectRequest {}
 }

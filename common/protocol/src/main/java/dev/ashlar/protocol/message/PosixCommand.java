@@ -43,14 +43,17 @@ public sealed interface PosixCommand extends Command.Extension {
 
   /** Answered by {@link PosixReply.Granted}, whose token is the epoch of the client lease. */
   @Tag(1600)
+  @Needs(Privilege.READ_FILES)
   record OpenClientLease() implements PosixCommand {}
 
   /** Ends a client lease with its holds and locks. Answered by {@link MasterReply.Done}. */
   @Tag(1601)
+  @Needs(Privilege.READ_FILES)
   record CloseClientLease(long clientLease) implements PosixCommand {}
 
   /** Creates the special file whose S_IFMT bits are in the mode. Answered by AttrReply. */
   @Tag(1602)
+  @Needs(Privilege.WRITE_FILES)
   record MakeSpecial(Command.Mknod node, long rdev) implements PosixCommand {}
 
   /**
@@ -58,6 +61,7 @@ public sealed interface PosixCommand extends Command.Extension {
    * MasterReply.Opened}.
    */
   @Tag(1603)
+  @Needs(Privilege.WRITE_FILES)
   record CreateHeld(Hold hold, Command.Mknod file, long[] dropped) implements PosixCommand {}
 
   /**
@@ -68,11 +72,13 @@ public sealed interface PosixCommand extends Command.Extension {
    * @param retiredEpoch a lease of this hold that the client no longer uses; it ends first
    */
   @Tag(1604)
+  @Needs(Privilege.WRITE_FILES)
   record HoldFile(Hold hold, long inode, LeaseWish wish, long retiredEpoch, long[] dropped)
       implements PosixCommand {}
 
   /** Unknown ids are ignored. Answered by {@link MasterReply.Done}. */
   @Tag(1605)
+  @Needs(Privilege.READ_FILES)
   record DropHolds(long clientLease, long[] ids) implements PosixCommand {}
 
   /**
@@ -80,6 +86,7 @@ public sealed interface PosixCommand extends Command.Extension {
    * or by {@link PosixReply.Blocked} without any change.
    */
   @Tag(1606)
+  @Needs(Privilege.WRITE_FILES)
   record SetLocks(long clientLease, LockKey key, int pid, List<LockRange> ranges)
       implements PosixCommand {}
 
@@ -89,6 +96,7 @@ public sealed interface PosixCommand extends Command.Extension {
    * or fails by itself. Answered by {@link PosixReply.SmallFilesCommitted}.
    */
   @Tag(1607)
+  @Needs(Privilege.WRITE_FILES)
   record CommitSmallFiles(
       long inode,
       long epoch,
@@ -102,10 +110,12 @@ public sealed interface PosixCommand extends Command.Extension {
    * {@link Command.HardLink} can give it a name while it is held.
    */
   @Tag(3002)
+  @Needs(Privilege.WRITE_FILES)
   record CreateUnnamed(Hold hold, Command.Mknod file, long[] dropped) implements PosixCommand {}
 
   /** Renames, and leaves the character device 0:0 under the old name. Answered by Done. */
   @Tag(3003)
+  @Needs(Privilege.WRITE_FILES)
   record RenameWithWhiteout(Command.Rename rename, int uid, int gid) implements PosixCommand {}
 
   /**
@@ -115,12 +125,14 @@ public sealed interface PosixCommand extends Command.Extension {
    * until it is resumed.
    */
   @Tag(3004)
+  @Needs(Privilege.READ_FILES)
   record OpenClientLeaseWithGrace(int graceSeconds) implements PosixCommand {
     public static final int MAX_SECONDS = 3_000;
   }
 
   /** Ends the lapse of a client lease. Answered by {@link PosixReply.Resumed}. */
   @Tag(3005)
+  @Needs(Privilege.READ_FILES)
   record ResumeClientLease(long clientLease) implements PosixCommand {}
 
   /**
@@ -128,6 +140,7 @@ public sealed interface PosixCommand extends Command.Extension {
    * too full for the writer's buffered changes, it then drops them. Answered by Done.
    */
   @Tag(3006)
+  @Needs(Privilege.WRITE_FILES)
   record UrgeRecall(Hold hold, long inode) implements PosixCommand {}
 
   /**
@@ -138,11 +151,13 @@ public sealed interface PosixCommand extends Command.Extension {
    * {@link PosixReply.Delegated}.
    */
   @Tag(3007)
+  @Needs(Privilege.WRITE_FILES)
   record Delegate(Hold hold, Command.Mkdir directory) implements PosixCommand {}
 
   /**
    * Ends the delegation of the inodes so far. The hold keeps its unused numbers. Answered by Done.
    */
   @Tag(3008)
+  @Needs(Privilege.WRITE_FILES)
   record ReturnDelegation(Hold hold) implements PosixCommand {}
 }

@@ -13,6 +13,7 @@ public sealed interface PosixRequest extends MasterRequest.Posix {
    * Waits for recalls of leases other than {@code known}. Answered by {@link PosixReply.Recalls}.
    */
   @Tag(1610)
+  @Needs(Privilege.READ_FILES)
   record AwaitRecalls(long clientLease, long[] known, int waitMs) implements PosixRequest {}
 
   /**
@@ -20,10 +21,12 @@ public sealed interface PosixRequest extends MasterRequest.Posix {
    * MasterReply.Opened}, with epoch 0 if it has no lease.
    */
   @Tag(1611)
+  @Needs(Privilege.READ_FILES)
   record AwaitLease(PosixCommand.Hold hold, long inode, int waitMs) implements PosixRequest {}
 
   /** Waits until no other owner blocks a range. Answered by Done or {@link PosixReply.Blocked}. */
   @Tag(1612)
+  @Needs(Privilege.READ_FILES)
   record TestLock(
       long clientLease, PosixCommand.LockKey key, PosixCommand.LockRange range, int waitMs)
       implements PosixRequest {}
@@ -37,6 +40,7 @@ public sealed interface PosixRequest extends MasterRequest.Posix {
    * @param metadataOnly whether to leave out changes of content. Masters before 0.7.0 ignore this
    */
   @Tag(1613)
+  @Needs(Privilege.READ_FILES)
   record ReadChanges(
       long position,
       long inode,

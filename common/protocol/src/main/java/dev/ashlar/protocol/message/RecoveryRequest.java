@@ -6,10 +6,12 @@ import java.time.Duration;
 public sealed interface RecoveryRequest extends MasterRequest.Recovery {
   /** Answered by {@link RecoveryReply.State}. */
   @Tag(1400)
+  @Needs(Privilege.READ_ALL)
   record GetState() implements RecoveryRequest {}
 
   /** Continues from the present metadata. Answered by {@link MasterReply.Text}. */
   @Tag(1401)
+  @Needs(Privilege.ADMIN)
   record Accept() implements RecoveryRequest {}
 
   /**
@@ -19,6 +21,7 @@ public sealed interface RecoveryRequest extends MasterRequest.Recovery {
    * @param force even while files lack blocks
    */
   @Tag(1402)
+  @Needs(Privilege.ADMIN)
   record Purge(boolean force) implements RecoveryRequest {}
 
   /**
@@ -28,10 +31,12 @@ public sealed interface RecoveryRequest extends MasterRequest.Recovery {
    * @param seen the state on which the operator has decided
    */
   @Tag(8500)
+  @Needs(Privilege.ADMIN)
   record AcceptRecovery(RecoveryReply.State seen) implements RecoveryRequest {}
 
   /** A {@link Purge} with the condition of {@link AcceptRecovery}. */
   @Tag(8501)
+  @Needs(Privilege.ADMIN)
   record PurgeRecovery(RecoveryReply.State seen, boolean force) implements RecoveryRequest {}
 
   /**
@@ -42,6 +47,7 @@ public sealed interface RecoveryRequest extends MasterRequest.Recovery {
    * @param page from 0, which opens the view
    */
   @Tag(1403)
+  @Needs(Privilege.OBSERVE)
   record ReadBackup(long backup, long page) implements RecoveryRequest {}
 
   /**
@@ -51,6 +57,7 @@ public sealed interface RecoveryRequest extends MasterRequest.Recovery {
    * @param pinMs 0 ends the pin
    */
   @Tag(3110)
+  @Needs(Privilege.OBSERVE)
   record PinBackup(long backup, long pinMs) implements RecoveryRequest {
     public static final Duration DEFAULT = Duration.ofHours(24);
   }
@@ -60,27 +67,33 @@ public sealed interface RecoveryRequest extends MasterRequest.Recovery {
    * all but the previous one. Answered by {@link MasterReply.Done}.
    */
   @Tag(3111)
+  @Needs(Privilege.OBSERVE)
   record KeepBackup(long backup, long inode, RecoveryReply.BackupInfo info)
       implements RecoveryRequest {}
 
   /** Answered by {@link RecoveryReply.Protection}. */
   @Tag(3112)
+  @Needs(Privilege.READ_ALL)
   record GetProtection() implements RecoveryRequest {}
 
   /** Answered by {@link RecoveryReply.Changes}. */
   @Tag(4196)
+  @Needs(Privilege.READ_ALL)
   record ListChanges() implements RecoveryRequest {}
 
   /** Answered by {@link RecoveryReply.Archive}. */
   @Tag(6606)
+  @Needs(Privilege.READ_ALL)
   record GetArchive() implements RecoveryRequest {}
 
   /** Starts a restore test of the archive. Answered by {@link RecoveryReply.Archive}. */
   @Tag(6607)
+  @Needs(Privilege.OBSERVE)
   record TestArchive() implements RecoveryRequest {}
 
   /** Answered by any master, also without a leader, with {@link RecoveryReply.MasterPosition}. */
   @Tag(6700)
+  @Needs(Privilege.OBSERVE)
   record GetMasterPosition() implements RecoveryRequest {}
 
   /**
@@ -91,5 +104,6 @@ public sealed interface RecoveryRequest extends MasterRequest.Recovery {
    * @param file from 0
    */
   @Tag(6702)
+  @Needs(Privilege.MASTER)
   record ReadRestored(String backup, int file, long offset) implements RecoveryRequest {}
 }

@@ -17,6 +17,7 @@ public sealed interface ReplicaRequest extends ChunkRequest.Journal {
    * @param record counts from 1
    */
   @Tag(2120)
+  @Needs(Privilege.WRITE_FILES)
   record AppendJournal(long disk, BlockToken token, int record, int[] crcs)
       implements ReplicaRequest {}
 
@@ -24,9 +25,11 @@ public sealed interface ReplicaRequest extends ChunkRequest.Journal {
    * Durably rejects all further records. Leader only. Answered by {@link ChunkReply.JournalEnd}.
    */
   @Tag(2121)
+  @Needs(Privilege.MASTER)
   record FenceJournal(long disk, BlockToken token) implements ReplicaRequest {}
 
   /** Leader only. Answered by {@link ChunkReply.JournalDeleted}. */
   @Tag(2122)
+  @Needs(Privilege.MASTER)
   record DeleteJournal(long disk, BlockToken token) implements ReplicaRequest {}
 }

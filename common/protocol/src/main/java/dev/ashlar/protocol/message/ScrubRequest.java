@@ -4,14 +4,17 @@ package dev.ashlar.protocol.message;
 public sealed interface ScrubRequest extends MasterRequest.Scrub {
   /** Has every disk scrubbed at full speed. Answered by {@link ScrubReply.Status}. */
   @Tag(1300)
+  @Needs(Privilege.ADMIN)
   record Start() implements ScrubRequest {}
 
   /** Answered by {@link ScrubReply.Status}. */
   @Tag(1301)
+  @Needs(Privilege.READ_ALL)
   record GetProgress() implements ScrubRequest {}
 
   /** From a chunk server. Answered by {@link ScrubReply.Located}. */
   @Tag(1302)
+  @Needs(Privilege.CHUNK_SERVER)
   record Locate(long group, long chunk) implements ScrubRequest {}
 
   /**
@@ -21,6 +24,7 @@ public sealed interface ScrubRequest extends MasterRequest.Scrub {
    * @param parityRoots of the m parity blocks, as computed from the data blocks
    */
   @Tag(3010)
+  @Needs(Privilege.CHUNK_SERVER)
   record CorrectParity(long group, long chunk, long version, int[] parityRoots)
       implements ScrubRequest {}
 }

@@ -19,6 +19,7 @@ public sealed interface TreeCommand extends Command.Extension {
    *     step; CONFLICT if it is gone
    */
   @Tag(3100)
+  @Needs(Privilege.WRITE_FILES)
   record CreateSnapshot(long directory, String name, long guid, boolean recall, long replaces)
       implements TreeCommand {
     /** At this many snapshots in a cluster, restricted clients can create no more. */
@@ -38,6 +39,7 @@ public sealed interface TreeCommand extends Command.Extension {
    * @param job is equal for the runs of one command line; 0 for a run that is never routine
    */
   @Tag(6110)
+  @Needs(Privilege.WRITE_FILES)
   record CreateSafetySnapshot(
       long directory,
       String name,
@@ -58,6 +60,7 @@ public sealed interface TreeCommand extends Command.Extension {
   }
 
   @Tag(3101)
+  @Needs(Privilege.WRITE_FILES)
   record DeleteSnapshot(long directory, String name) implements TreeCommand {}
 
   /**
@@ -67,6 +70,7 @@ public sealed interface TreeCommand extends Command.Extension {
    * @param everyMs 0 to remove the schedule
    */
   @Tag(3102)
+  @Needs(Privilege.WRITE_FILES)
   record SetSchedule(long directory, String volume, long everyMs, int keep) implements TreeCommand {
     public static final long MIN_EVERY_MS = 1_000;
     public static final int MAX_KEEP = 1_000;
@@ -80,16 +84,19 @@ public sealed interface TreeCommand extends Command.Extension {
    * @param lockMs the term of each new snapshot's lock, or 0
    */
   @Tag(4190)
+  @Needs(Privilege.WRITE_FILES)
   record ConfigureSchedule(
       long directory, String volume, long everyMs, int keep, String retain, long lockMs)
       implements TreeCommand {}
 
   /** Replaces the limits of a tree; see {@link TreeReply.Quota}. */
   @Tag(3103)
+  @Needs(Privilege.ADMIN)
   record SetQuota(long directory, long maxBytes, long maxFiles) implements TreeCommand {}
 
   /** Sets a quota that a promoted copy has from its source. Answered by Done. */
   @Tag(5304)
+  @Needs(Privilege.REPLICATE)
   record SetReplicatedQuota(long directory, long maxBytes, long maxFiles) implements TreeCommand {
     public SetQuota quota() {
       return new SetQuota(directory, maxBytes, maxFiles);
@@ -98,10 +105,12 @@ public sealed interface TreeCommand extends Command.Extension {
 
   /** Removes a quota, unless it is the directory's own. It needs no admin. Answered by Done. */
   @Tag(5305)
+  @Needs(Privilege.WRITE_ALL)
   record LiftReplicatedQuota(long directory) implements TreeCommand {}
 
   /** Creates and locks a snapshot in one step. */
   @Tag(4100)
+  @Needs(Privilege.WRITE_FILES)
   record CreateLockedSnapshot(CreateSnapshot snapshot, long termMs, ClockReading now)
       implements TreeCommand {
     @Override
@@ -116,6 +125,7 @@ public sealed interface TreeCommand extends Command.Extension {
    * @param name a snapshot of the directory, or {@code VOLUME@SNAP} in the directory of the volumes
    */
   @Tag(4101)
+  @Needs(Privilege.WRITE_FILES)
   record LockSnapshot(long directory, String name, long termMs, ClockReading now)
       implements TreeCommand {}
 
@@ -125,16 +135,19 @@ public sealed interface TreeCommand extends Command.Extension {
    * @param note the holder's own text; repeating the command replaces it
    */
   @Tag(4102)
+  @Needs(Privilege.WRITE_FILES)
   record HoldSnapshot(long directory, String name, String holder, String note)
       implements TreeCommand {}
 
   /** Holds a snapshot until a client lease ends. Each lease can hold one. */
   @Tag(4103)
+  @Needs(Privilege.READ_FILES)
   record HoldSnapshotForSend(long directory, String name, long clientLease)
       implements TreeCommand {}
 
   /** Ends a hold of either kind; NOT_FOUND if there is none. */
   @Tag(4104)
+  @Needs(Privilege.WRITE_FILES)
   record ReleaseSnapshot(long directory, String name, String holder) implements TreeCommand {}
 
   /**
@@ -142,6 +155,7 @@ public sealed interface TreeCommand extends Command.Extension {
    * admin can at most double each quota. Zeros end the overdraft.
    */
   @Tag(4160)
+  @Needs(Privilege.WRITE_FILES)
   record Overdraw(long directory, long bytes, long files) implements TreeCommand {}
 
   /**
@@ -150,6 +164,7 @@ public sealed interface TreeCommand extends Command.Extension {
    * @param frozen the directory in the snapshot
    */
   @Tag(4161)
+  @Needs(Privilege.WRITE_FILES)
   record RestoreSchedule(long directory, long frozen) implements TreeCommand {}
 
   /**
@@ -158,10 +173,12 @@ public sealed interface TreeCommand extends Command.Extension {
    * @param round the snapshot that the job holds, named as in {@link LockSnapshot}
    */
   @Tag(6100)
+  @Needs(Privilege.WRITE_FILES)
   record Demote(long directory, String round, String job) implements TreeCommand {}
 
   /** Undoes {@link Demote}. */
   @Tag(6101)
+  @Needs(Privilege.WRITE_FILES)
   record Reinstate(long directory, String round) implements TreeCommand {}
 
   /** Commands about the whole cluster, which need credentials without limits. */
@@ -169,6 +186,7 @@ public sealed interface TreeCommand extends Command.Extension {
 
   /** Takes all of these snapshots at one moment, or none. */
   @Tag(6102)
+  @Needs(Privilege.WRITE_FILES)
   record CreateSnapshotSet(List<CreateSnapshot> directories, List<ExtentCommand.Freeze> volumes)
       implements OfSite {
     @Override
@@ -179,6 +197,7 @@ public sealed interface TreeCommand extends Command.Extension {
 
   /** Stores a job under its next revision; CONFLICT unless it has the stored revision. */
   @Tag(6103)
+  @Needs(Privilege.WRITE_FILES)
   record PutSiteJob(SiteJob job) implements OfSite {
     @Override
     public long directory() {
@@ -187,6 +206,7 @@ public sealed interface TreeCommand extends Command.Extension {
   }
 
   @Tag(6104)
+  @Needs(Privilege.WRITE_FILES)
   record RemoveSiteJob(String name) implements OfSite {
     @Override
     public long directory() {

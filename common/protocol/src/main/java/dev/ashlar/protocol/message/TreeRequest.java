@@ -12,10 +12,12 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    * @param before 0, or the {@code next} of the previous page
    */
   @Tag(3100)
+  @Needs(Privilege.READ_FILES)
   record ListSnapshots(long directory, long before) implements TreeRequest {}
 
   /** Answered by {@link TreeReply.Schedules}. */
   @Tag(3101)
+  @Needs(Privilege.READ_FILES)
   record ListSchedules() implements TreeRequest {}
 
   /**
@@ -26,6 +28,7 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    * @param cursor empty, or the {@code next} of the previous page
    */
   @Tag(3102)
+  @Needs(Privilege.READ_FILES)
   record Compare(long from, long to, boolean entries, byte[] cursor) implements TreeRequest {}
 
   /**
@@ -33,12 +36,14 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    * {@link TreeReply.Locations}.
    */
   @Tag(3103)
+  @Needs(Privilege.READ_FILES)
   record LocateFiles(long directory, long[] inodes) implements TreeRequest {}
 
   /**
    * The attributes of a file in the newest snapshot above it. Answered by AttrReply, or NOT_FOUND.
    */
   @Tag(3104)
+  @Needs(Privilege.READ_FILES)
   record GetFrozenAttr(long inode) implements TreeRequest {}
 
   /**
@@ -47,6 +52,7 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    * @param recall whether to wait for the queued operations of mounts with write-back
    */
   @Tag(3105)
+  @Needs(Privilege.READ_FILES)
   record GetTreeUsage(long directory, boolean recall) implements TreeRequest {}
 
   /**
@@ -55,6 +61,7 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    * @param after 0, or the {@code next} of the previous page
    */
   @Tag(3106)
+  @Needs(Privilege.READ_FILES)
   record ListQuotas(long after) implements TreeRequest {}
 
   /**
@@ -65,6 +72,7 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    * @param cursor empty, or the {@code next} of the previous page
    */
   @Tag(4100)
+  @Needs(Privilege.READ_FILES)
   record ListProtections(long directory, String prefix, byte[] cursor) implements TreeRequest {}
 
   /**
@@ -76,11 +84,13 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    * @param offset 0, or the {@code next} of the previous page
    */
   @Tag(4130)
+  @Needs(Privilege.READ_FILES)
   record FindClones(long from, long to, long inode, long version, long offset)
       implements TreeRequest {}
 
   /** Asks about up to {@link #PAGE} directories. Answered by {@link TreeReply.PendingPage}. */
   @Tag(4160)
+  @Needs(Privilege.READ_FILES)
   record GetPendingUsage(long[] directories) implements TreeRequest {}
 
   /**
@@ -90,10 +100,12 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    * @param after 0, or the {@code next} of the previous page
    */
   @Tag(4161)
+  @Needs(Privilege.READ_FILES)
   record ListFrozenSettings(long directory, long after) implements TreeRequest {}
 
   /** Answered by {@link TreeReply.Copies}. */
   @Tag(5230)
+  @Needs(Privilege.READ_FILES)
   record ListCopies() implements TreeRequest {}
 
   /**
@@ -103,10 +115,12 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    * @param volume empty for the directory itself
    */
   @Tag(7100)
+  @Needs(Privilege.READ_FILES)
   record ListReplicas(long directory, String volume) implements TreeRequest {}
 
   /** Answered by {@link TreeReply.SiteJobs}. */
   @Tag(7101)
+  @Needs(Privilege.READ_FILES)
   record ListSiteJobs() implements TreeRequest {}
 
   /**
@@ -116,6 +130,7 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    * @param after 0, or the {@code next} of the previous page
    */
   @Tag(7110)
+  @Needs(Privilege.READ_FILES)
   record ListSafetySnapshots(long directory, long after) implements TreeRequest {}
 
   /**
@@ -123,5 +138,6 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    * {@link TreeReply.Slot}.
    */
   @Tag(8210)
+  @Needs(Privilege.READ_FILES)
   record GetSlot(int slot) implements TreeRequest {}
 }

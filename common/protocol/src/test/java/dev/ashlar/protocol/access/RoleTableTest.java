@@ -8,9 +8,11 @@ import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.Privilege;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -105,7 +107,7 @@ class RoleTableTest {
             + "RevokeHost "
             + "Administer Upgrade Start Accept Purge Revoke RotateKeys SalvageJournal GetConsole"
             + " ListCredentials SetQuota ReadManifest ReadBackupBlock"
-            + " GetProgress"
+            + " GetProgressOfMaster"
             + " ListEvents AddTarget RemoveTarget ListTargets TestTarget Acknowledge NameCluster"
             + " FindEvents ConfigureTarget ListFailures"
             + BACKUP);
@@ -121,7 +123,7 @@ class RoleTableTest {
             + OBJECTS
             + "ReplaceSnapshot Introduce Join CheckIn ReportVolumes AppendArchive DeleteArchive ReadNotes WriteNotes FenceJournal DeleteJournal"
             + " FoldJournal ListEvents FindEvents PollDeliveries AnnounceMaster GetMasterTold GetServerTold"
-            + " ReadRestored RejoinMaster GetProgress CallBack SurveyLinks CallMaster"
+            + " ReadRestored RejoinMaster GetProgressOfMaster CallBack SurveyLinks CallMaster"
             + BACKUP);
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
@@ -179,6 +181,9 @@ class RoleTableTest {
   }
 
   private static String name(Message m) {
+    if (m instanceof MonitorRequest.GetProgress) {
+      return "GetProgressOfMaster"; // the scrub has a request of the same name
+    }
     return (m instanceof MasterRequest.Submit s ? s.command().unguarded() : m)
         .getClass()
         .getSimpleName();

@@ -1,12 +1,12 @@
 package dev.ashlar.master.leader.metadata;
 
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.previous.FeatureGate;
 import dev.ashlar.master.raft.ReplicationException;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.state.AppliedChanges;
 import dev.ashlar.master.state.Continuations;
-import dev.ashlar.master.state.FeatureGate;
-import dev.ashlar.master.state.Footprints;
+import dev.ashlar.master.state.Declarations;
 import dev.ashlar.master.state.HistoryCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.RoutineCommands;
@@ -123,11 +123,13 @@ public final class Metadata {
   /** Returns why a command that adds metadata must be rejected as the store is full, or else "". */
   public String noSpace(Command command) {
     String full = store.full();
-    return full.isEmpty() || addsMarker(command) || Footprints.of(command).needsSpace() ? full : "";
+    return full.isEmpty() || addsMarker(command) || Declarations.footprint(command).needsSpace()
+        ? full
+        : "";
   }
 
   public String noSpace(Allocation allocation) {
-    return Footprints.needsSpace(allocation) ? store.full() : "";
+    return Declarations.needsSpace(allocation) ? store.full() : "";
   }
 
   /** Whether a command would add a delete marker, which frees nothing. */

@@ -18,7 +18,7 @@ import dev.ashlar.protocol.message.ObjectCommand;
 import java.time.Duration;
 
 /** The permissions for changing attributes and extended attributes, as on Linux. */
-record AttributeRules(Changes c, Caller caller, Permissions permissions) {
+public record AttributeRules(Changes c, Caller caller, Permissions permissions) {
   /** The protocol has no "now", so a time this close to the command's own stands for it. */
   private static final long NOW_TOLERANCE_NS = Duration.ofMinutes(5).toNanos();
 
@@ -26,7 +26,7 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
       "only the superuser can change trusted and security attributes, or a bucket policy";
 
   /** Returns the command without the set-ID bits that the caller cannot set or keep. */
-  SetAttr set(SetAttr m) {
+  public SetAttr set(SetAttr m) {
     InodeRow row = permissions.visible(m.inode());
     Attr old = row.attr();
     if (!isAllowedToWriters(m, old) || !permissions.mayUse(m.inode(), Mode.WRITE)) {
@@ -96,7 +96,7 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
   }
 
   /** A writer may remove the capabilities, as its write would. */
-  void removeXattr(Command.RemoveXattr m) {
+  public void removeXattr(Command.RemoveXattr m) {
     if (!m.name().equals(Attrs.CAPABILITY)
         || !c.has(OldLevel.POSIX_PERMISSIONS)
         || !permissions.mayUse(m.inode(), Mode.WRITE)) {
@@ -131,7 +131,7 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
   }
 
   /** An access control list sets the mode, and so clears set-group-ID as a chmod does. */
-  void setXattr(Command.SetXattr m) {
+  public void setXattr(Command.SetXattr m) {
     changeXattr(m.inode(), m.name());
     Attr file = Inodes.existing(c, m.inode()).attr();
     if (m.name().equals(Acl.ACCESS)

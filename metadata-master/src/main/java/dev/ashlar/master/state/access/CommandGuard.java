@@ -6,38 +6,31 @@ import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
-import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.master.state.tree.StoreNames;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.NodeType;
-import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.Precondition;
-import dev.ashlar.protocol.message.TreeCommand;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the command of a restricted caller in the same transaction that applies it. The switch has
- * no default, so a new command does not compile until it has a rule.
+ * Checks the command of a restricted caller in the same transaction that applies it. The
+ * declaration of each command names the rules that it must pass.
  *
  * <p>A lease is like a file descriptor: permission is checked when it is granted. Commands under a
  * lease can name only the chunks that were staged under it.
@@ -68,11 +61,12 @@ public final class CommandGuard {
   }
 
   /** Passes the permitted form of the command to {@code execute}, or throws a {@link Refusal}. */
-  public Message apply(Command command, Function<Command, Message> execute) {
+  public Message apply(
+      Command command, Supplier<Command> permitted, Function<Command, Message> execute) {
     if (command instanceof Command.CommitPack m) {
       return commitPack(m, execute);
     }
-    Message reply = execute.apply(permitted(command));
+    Message reply = execute.apply(permitted.get());
     if (reply instanceof MasterReply.Opened opened) {
       grant(command, opened);
     } else if (reply instanceof ExtentReply.Resumed resumed) {
@@ -104,176 +98,65 @@ public final class CommandGuard {
         (writes ? Mode.WRITE : 0) | (permissions.allows(inode, Mode.READ) ? Mode.READ : 0));
   }
 
-  /** Checks a command. Returns it with the owner and the mode that the caller may set. */
-  private Command permitted(Command command) {
-    switch (command) {
-      case Command.OpenSession _,
-          Command.CloseSession _,
-          Command.ReleaseLease _,
-          ExtentCommand.AllocateChunks _,
-          ExtentCommand.StageEdits _,
-          PosixCommand.OpenClientLease _,
-          PosixCommand.ReturnDelegation _,
-          PosixCommand.OpenClientLeaseWithGrace _,
-          PosixCommand.ResumeClientLease _,
-          PosixCommand.CloseClientLease _,
-          PosixCommand.DropHolds _ -> {}
-      case PosixCommand.UrgeRecall _ -> {} // has an effect only for a hold that waits to write
-      case ExtentCommand.Relocate _ -> {} // moves only the extents of Permissions.relocatable
-      case CommitFiles _, Command.CommitPack _ -> {} // each file is checked by itself
-      case Command.Allocate m -> allowOnly(m.fresh(), m);
-      case Command.Mkdir m -> {
-        entries.mkdir(m.parent(), m.name());
-        return newInodes.assignOwner(m);
-      }
-      case PosixCommand.Delegate m -> {
-        Command.Mkdir directory = m.directory();
-        allowOnly(
-            caller.uid() == 0 && !NewInodes.isVolumeDirectory(directory.parent(), directory.name()),
-            m);
-        entries.mkdir(directory.parent(), directory.name());
-      }
-      case Command.Create m -> {
-        create(m);
-        return newInodes.assignOwner(m);
-      }
-      case Command.Mknod m -> {
-        entries.create(m.parent(), m.name(), NodeType.FILE);
-        return newInodes.assignOwner(m);
-      }
-      case PosixCommand.CreateHeld m -> {
-        entries.create(m.file().parent(), m.file().name(), NodeType.FILE);
-        return new PosixCommand.CreateHeld(m.hold(), newInodes.assignOwner(m.file()), m.dropped());
-      }
-      case PosixCommand.CreateUnnamed m -> {
-        permissions.require(m.file().parent(), Mode.WRITE | Mode.SEARCH);
-        return new PosixCommand.CreateUnnamed(
-            m.hold(), newInodes.assignOwner(m.file()), m.dropped());
-      }
-      case PosixCommand.MakeSpecial m -> {
-        entries.createSpecial(m.node(), m.rdev());
-        return new PosixCommand.MakeSpecial(newInodes.assignOwner(m.node()), m.rdev());
-      }
-      case Command.Symlink m -> {
-        entries.create(m.parent(), m.name(), NodeType.SYMLINK);
-        return newInodes.assignOwner(m);
-      }
-      case ExtentCommand.KeepPart m -> entries.stage(m.directory());
-      case ExtentCommand.ResumePart m -> {
-        entries.stage(m.directory());
-        return caller.uid() == 0
-            ? m
-            : new ExtentCommand.ResumePart(
-                m.directory(), m.name(), m.source(), caller.uid(), m.fences());
-      }
-      case Command.Stage m -> {
-        entries.stage(m.policyParent());
-        return newInodes.assignOwner(m);
-      }
-      case PosixCommand.RenameWithWhiteout m -> {
-        entries.rename(m.rename());
-        entries.requireOutsideStores(m.rename().parent(), m.rename().name());
-        // Check the parent too: credentials for a volume may create only regular files.
-        permissions.require(m.rename().parent(), Mode.WRITE | Mode.SEARCH);
-        return newInodes.assignOwner(m);
-      }
-      case Command.SetAttr m -> {
-        return attributes.set(m);
-      }
-      case Command.HardLink m -> entries.hardLink(m);
-      case Command.Unlink m -> entries.remove(m.parent(), m.name());
-      case ExtentCommand.UnlinkStoreFiles m ->
-          m.unlinks().forEach(unlink -> entries.remove(unlink.parent(), unlink.name()));
-      case Command.Rmdir m -> entries.remove(m.parent(), m.name());
-      case Command.Rename m -> entries.rename(m);
-      case Command.AcquireLease m -> permissions.require(m.inode(), Mode.WRITE);
-      case Command.BreakLease m ->
-          permissions.requireOwner(permissions.visible(m.inode()), "break its lease");
-      case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE ->
-          requireOpenable(m.inode());
-      case PosixCommand.HoldFile m
-          when (Grants.rights(c, Grants.key(m.inode(), m.hold())) & Mode.WRITE) != 0 -> {}
-      case PosixCommand.HoldFile m -> permissions.require(m.inode(), Mode.WRITE);
-      case PosixCommand.SetLocks m -> setLocks(m);
-      case Command.Truncate m when m.epoch() == 0 -> {
-        permissions.require(m.inode(), Mode.WRITE);
-        attributes.clearSetId(m.inode());
-      }
-      case Command.Truncate m -> write(m.inode(), Command.Link.NONE);
-      case JournalCommand.OpenJournal m -> write(m.inode(), Command.Link.NONE);
-      case Command.Commit m -> write(m.inode(), m.link());
-      case ExtentCommand.CommitExtents m -> write(m.inode(), m.link());
-      case PosixCommand.CommitSmallFiles m ->
-          m.files().forEach(file -> write(file.inode(), Command.Link.NONE));
-      case ExtentCommand.CloneRange m -> {
-        readers(m.source()).requireRead(m.source());
-        write(m.inode(), Command.Link.NONE);
-      }
-      case ExtentCommand.Freeze m -> {
-        m.sources().forEach(source -> readers(source).requireRead(source));
-        m.files().stream()
-            .limit(ExtentCommand.Freeze.MAX_FILES)
-            .forEach(file -> entries.create(m.directory(), file.name(), NodeType.FILE));
-        return newInodes.assignOwner(m);
-      }
-      case TreeCommand.CreateSnapshot m -> manageTree(m);
-      case TreeCommand.CreateLockedSnapshot m -> manageTree(m);
-      case TreeCommand.CreateSafetySnapshot m -> takeSafetySnapshot(m);
-      case TreeCommand.DeleteSnapshot m when ownsSafetySnapshot(m, m.name()) -> {}
-      case TreeCommand.DeleteSnapshot m -> manageTree(m);
-      case TreeCommand.LockSnapshot m -> {
-        allowOnly(caller.uid() == 0, m);
-        manageSnapshot(m, m.name());
-      }
-      case TreeCommand.HoldSnapshot m -> manageSnapshot(m, m.name());
-      case TreeCommand.ReleaseSnapshot m -> manageSnapshot(m, m.name());
-      case TreeCommand.OfSite m -> allowOnly(false, m);
-      case TreeCommand.Demote m -> manageSnapshot(m, m.round());
-      case TreeCommand.Reinstate m -> manageSnapshot(m, m.round());
-      case TreeCommand.HoldSnapshotForSend m when m.name().contains("@") ->
-          volumeSnapshot(m, m.name())
-              .ifPresent(file -> permissions.requireRead(file.attr().inode()));
-      case TreeCommand.HoldSnapshotForSend m when ownsSafetySnapshot(m, m.name()) -> {}
-      case TreeCommand.HoldSnapshotForSend m -> permissions.requireWholeTree(m.directory());
-      case TreeCommand.SetSchedule m -> manageTree(m);
-      case TreeCommand.ConfigureSchedule m -> manageTree(m);
-      case TreeCommand.Overdraw m -> manageTree(m);
-      case TreeCommand.RestoreSchedule m -> {
-        manageTree(m);
-        readers(m.frozen()).requireWholeTree(m.frozen());
-      }
-      case ObjectCommand.MoveVersion m -> moveVersion(m);
-      case ObjectCommand.HideVersion m -> moveVersion(m.move());
-      case ObjectCommand.SettleRestored m -> {
-        allowOnly(caller.uid() == 0, m);
-        permissions.require(m.inode(), Mode.WRITE);
-      }
-      case Command.SetXattr m -> attributes.setXattr(m);
-      case Command.RemoveXattr m -> attributes.removeXattr(m);
-      case ExtentCommand.SetFilePolicy m ->
-          permissions.requireOwner(permissions.visible(m.inode()), "change its policy");
-      case Command.Detach _,
-          Command.Guarded _, // arrives here only inside another command
-          TreeCommand.SetQuota _,
-          TreeCommand.SetReplicatedQuota _,
-          TreeCommand.LiftReplicatedQuota _,
-          ObjectCommand.PutDirectory _,
-          ObjectCommand.Remove _,
-          ObjectCommand.Delete _,
-          ObjectCommand.SetVersioning _,
-          ObjectCommand.SetBucketLock _,
-          ObjectCommand.SetLimitedBucketLock _,
-          ObjectCommand.SetRetention _,
-          ObjectCommand.SetLegalHold _,
-          ObjectCommand.SetLifecycle _,
-          ExtentCommand.Transition _,
-          ExtentCommand.ReplaceSnapshot _,
-          ObjectCommand.CreateAccessKey _,
-          ObjectCommand.CreateLimitedKey _,
-          ObjectCommand.RemoveAccessKey _ ->
-          allowOnly(false, command);
+  public EntryRules entries() {
+    return entries;
+  }
+
+  public AttributeRules attributes() {
+    return attributes;
+  }
+
+  public CreationRules creations() {
+    return new CreationRules(c, caller, permissions, entries);
+  }
+
+  public TreeRules trees() {
+    return new TreeRules(c, caller, permissions, entries);
+  }
+
+  /** The refusal of a command that limited credentials can never use. */
+  public Refusal closed(Command command) {
+    return permissions.closed(command);
+  }
+
+  public void allowOnly(boolean allowed, Command command) {
+    permissions.allowOnly(allowed, command);
+  }
+
+  public void requireWritable(long inode) {
+    permissions.require(inode, Mode.WRITE);
+  }
+
+  public void requireOwner(long inode, String action) {
+    permissions.requireOwner(permissions.visible(inode), action);
+  }
+
+  /** A hold that was opened for writing can get the lease again after a chmod. */
+  public void hold(PosixCommand.HoldFile m) {
+    if (m.wish() == PosixCommand.LeaseWish.NONE) {
+      requireOpenable(m.inode());
+    } else if ((Grants.rights(c, Grants.key(m.inode(), m.hold())) & Mode.WRITE) == 0) {
+      requireWritable(m.inode());
     }
-    return command;
+  }
+
+  public void truncate(Command.Truncate m) {
+    if (m.epoch() == 0) {
+      requireWritable(m.inode());
+      attributes.clearSetId(m.inode());
+    } else {
+      write(m.inode(), Command.Link.NONE);
+    }
+  }
+
+  public void cloneRange(ExtentCommand.CloneRange m) {
+    permissions.toRead(c, m.source()).requireRead(m.source());
+    write(m.inode(), Command.Link.NONE);
+  }
+
+  public void settleRestored(ObjectCommand.SettleRestored m) {
+    allowOnly(caller.uid() == 0, m);
+    requireWritable(m.inode());
   }
 
   /** Refuses a condition whose outcome would reveal something that the caller cannot see. */
@@ -290,60 +173,7 @@ public final class CommandGuard {
     }
   }
 
-  private void allowOnly(boolean allowed, Command command) {
-    if (!allowed) {
-      throw permissions.denied(
-          command.getClass().getSimpleName(),
-          "this needs credentials without a uid, path or volume");
-    }
-  }
-
-  private void manageTree(TreeCommand m) {
-    allowOnly(caller.uid() == 0, m);
-    permissions.require(m.directory(), Mode.WRITE);
-  }
-
-  /**
-   * The taker owns the top of the snapshot, and so must be allowed to list the directory. Its owner
-   * can take that right.
-   */
-  private void takeSafetySnapshot(TreeCommand m) {
-    if (!c.has(FeatureLevel.PRIVATE_SAFETY_SNAPSHOTS)) {
-      manageTree(m);
-    } else if (!permissions.owns(permissions.directory(m.directory()))) {
-      permissions.require(m.directory(), Mode.WRITE | Mode.SEARCH);
-      permissions.require(m.directory(), Mode.READ);
-    }
-  }
-
-  private boolean ownsSafetySnapshot(TreeCommand m, String name) {
-    return SafetySnapshots.isOwnedBy(c, m.directory(), name, caller.uid())
-        && (permissions.allows(m.directory(), Mode.SEARCH)
-            || (caller.uid() != 0 && c.inode(m.directory()) == null));
-  }
-
-  private void manageSnapshot(TreeCommand m, String name) {
-    if (name.contains("@")) {
-      volumeSnapshot(m, name)
-          .ifPresent(file -> permissions.requireOwner(file, "lock, hold or release it"));
-    } else {
-      manageTree(m);
-    }
-  }
-
-  private Optional<InodeRow> volumeSnapshot(TreeCommand m, String name) {
-    return Optional.ofNullable(entries.lookup(m.directory(), name));
-  }
-
-  private void create(Command.Create m) {
-    entries.create(m.parent(), m.name(), NodeType.FILE);
-    InodeRow existing = entries.lookup(m.parent(), m.name());
-    if (existing != null && !m.exclusive()) {
-      permissions.require(existing.attr().inode(), Mode.WRITE);
-    }
-  }
-
-  private void write(long inode, Command.Link link) {
+  public void write(long inode, Command.Link link) {
     LeaseRow lease = c.lease(inode);
     if (lease == null || lease.client() != client) {
       return; // the command fails with LEASE_LOST
@@ -377,7 +207,7 @@ public final class CommandGuard {
     attributes.clearSetId(inode);
   }
 
-  private void moveVersion(ObjectCommand.MoveVersion m) {
+  public void moveVersion(ObjectCommand.MoveVersion m) {
     allowOnly(caller.uid() == 0, m);
     permissions.require(m.inode(), Mode.WRITE);
     StoreNames stores = new StoreNames(c);
@@ -393,17 +223,12 @@ public final class CommandGuard {
 
   private void requireOpenable(long inode) {
     if (!permissions.mayUse(inode, Mode.WRITE)) {
-      readers(inode).requireRead(inode);
+      permissions.toRead(c, inode).requireRead(inode);
     }
   }
 
-  /** The permissions for reading an inode, which may be in a snapshot. */
-  private Permissions readers(long inode) {
-    return SnapshotIds.isFrozen(inode) ? new Permissions(c.stored(), caller) : permissions;
-  }
-
   /** Unlocking is always allowed, and so are locks on a deleted file. */
-  private void setLocks(PosixCommand.SetLocks m) {
+  public void setLocks(PosixCommand.SetLocks m) {
     long inode = m.key().inode();
     boolean deleted =
         c.inode(inode) == null

@@ -18,7 +18,7 @@ import java.util.Iterator;
 import org.jspecify.annotations.Nullable;
 
 /** The permissions for adding, removing and renaming directory entries. */
-record EntryRules(Tables t, Caller caller, Permissions permissions) {
+public record EntryRules(Tables t, Caller caller, Permissions permissions) {
   private static final int MODIFY = Mode.WRITE | Mode.SEARCH;
   private static final String STORE_NAMES =
       "only the file of a store can have a name VOLUME@.SUFFIX, and it must keep its suffix";
@@ -78,7 +78,7 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
   }
 
   /** Refuses an upload before its data is sent. The commit checks the name. */
-  void stage(long parent) {
+  public void stage(long parent) {
     if (parent != 0
         && !permissions
             .scope()
@@ -120,7 +120,7 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
   }
 
   /** Follows Linux with fs.protected_hardlinks, so nobody can keep another user's file alive. */
-  void hardLink(Command.HardLink m) {
+  public void hardLink(Command.HardLink m) {
     InodeRow source = permissions.visible(m.inode());
     NodeType type = NodeType.of(source.attr());
     if (type != NodeType.FILE
@@ -135,7 +135,7 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
     requireOwnerForVolume(source, m.parent(), m.name());
   }
 
-  void remove(long parent, String name) {
+  public void remove(long parent, String name) {
     InodeRow victim = lookup(parent, name);
     if (victim == null) {
       return;
@@ -147,7 +147,7 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
     }
   }
 
-  void rename(Command.Rename m) {
+  public void rename(Command.Rename m) {
     InodeRow source = lookup(m.parent(), m.name());
     InodeRow target = lookup(m.newParent(), m.newName());
     if (source == null || (target != null && m.noReplace())) {

@@ -13,10 +13,12 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.StoreNames;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
+import dev.ashlar.protocol.message.Command;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -290,5 +292,21 @@ public final class Permissions {
 
   private String limits() {
     return "these credentials are limited to " + scope.describe();
+  }
+
+  /** The permissions with which a command reads an inode, which may be in a snapshot. */
+  Permissions toRead(Changes c, long inode) {
+    return SnapshotIds.isFrozen(inode) ? new Permissions(c.stored(), caller) : this;
+  }
+
+  void allowOnly(boolean allowed, Command command) {
+    if (!allowed) {
+      throw closed(command);
+    }
+  }
+
+  Refusal closed(Command command) {
+    return denied(
+        command.getClass().getSimpleName(), "this needs credentials without a uid, path or volume");
   }
 }

@@ -1,9 +1,12 @@
-package dev.ashlar.master.state;
+package dev.ashlar.master.previous;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.state.AccessCommand;
+import dev.ashlar.master.state.AlertCommand;
+import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;

@@ -1,5 +1,7 @@
-package dev.ashlar.master.state;
+package dev.ashlar.master.previous;
 
+import dev.ashlar.master.state.AccessCommand;
+import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ErrorReply;
