@@ -207,7 +207,6 @@ public final class Archive implements AutoCloseable {
   private boolean awaitsFirstBase() {
     return enabled
         && keeper.content() == null
-        && !keeper.isUnsupported()
         && !context.placement.readable().isEmpty()
         && (keeper.isStartingTimeline() || (recovered && behindNs() < STUCK_NS));
   }
@@ -255,7 +254,7 @@ public final class Archive implements AutoCloseable {
    * deleted, and is false if the archive takes too long; the caller then tries again later.
    */
   public CompletableFuture<Boolean> beforeDeletion() {
-    if (!enabled || keeper.isUnsupported()) {
+    if (!enabled) {
       return NOW;
     }
     if (shortOfSpace) {
@@ -290,10 +289,7 @@ public final class Archive implements AutoCloseable {
    * @param waking whether they are only spinning up, in which case this fails with RETRY instead
    */
   private CompletableFuture<?> flush(Duration wait, BooleanSupplier waking) {
-    if (!enabled
-        || keeper.isUnsupported()
-        || lateNs() >= STUCK_NS
-        || context.metadata.topology().disks().isEmpty()) {
+    if (!enabled || lateNs() >= STUCK_NS || context.metadata.topology().disks().isEmpty()) {
       return NOW;
     }
     CompletableFuture<Boolean> done =
@@ -344,7 +340,7 @@ public final class Archive implements AutoCloseable {
                     timeMs,
                     t.cluster().files()));
     return new RecoveryReply.Archive(
-        enabled && !keeper.isUnsupported(),
+        enabled,
         state,
         raft.appliedIndex(),
         state == null ? behindNs() / 1_000_000 : nowMs - timeMs,
@@ -375,11 +371,9 @@ public final class Archive implements AutoCloseable {
               (status.state() == null
                       ? "The disks have had no complete archive of the metadata for " + lag
                       : "The archive of the metadata on the disks is " + lag + " behind")
-                  + (keeper.isUnsupported()
-                      ? ""
-                      : overtaken
-                          ? ", and data that it needs has been deleted to make room"
-                          : ", and deleted data keeps its space meanwhile")
+                  + (overtaken
+                      ? ", and data that it needs has been deleted to make room"
+                      : ", and deleted data keeps its space meanwhile")
                   + (status.problem().isEmpty() ? "" : " (" + status.problem() + ")"),
               remedy(status)));
     }
@@ -398,9 +392,6 @@ public final class Archive implements AutoCloseable {
   }
 
   private String remedy(RecoveryReply.Archive status) {
-    if (keeper.isUnsupported()) {
-      return "Upgrade the chunk servers. Until then, 'ashlar metadata backup' stores a backup";
-    }
     return status.problem().isEmpty()
         ? "Wait for the leader to finish writing it"
         : "Bring back the disks and servers that health reports as absent or unreachable, or add a disk if all are full. Meanwhile, 'ashlar metadata backup FILE' saves the metadata";

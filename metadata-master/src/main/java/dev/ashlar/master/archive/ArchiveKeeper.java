@@ -87,7 +87,7 @@ final class ArchiveKeeper {
 
   private volatile @Nullable LogArchiver log;
   private volatile @Nullable Content content;
-  private volatile boolean unsupported;
+
   private volatile boolean startingTimeline;
   private boolean triedFirstBase;
 
@@ -118,11 +118,6 @@ final class ArchiveKeeper {
   /** Null unless the disks have a base, and all of the log from there on. */
   @Nullable Content content() {
     return content;
-  }
-
-  /** Whether every chunk server is of a release without the archive. */
-  boolean isUnsupported() {
-    return unsupported;
   }
 
   /** Whether the first attempt to write the base of a recovered cluster is under way. */
@@ -243,18 +238,9 @@ final class ArchiveKeeper {
     Inputs inputs = inputs(recovery);
     listed = inputs;
     listedNs = context.world.nanoTime();
-    Set<Long> tooOld = new HashSet<>();
     Map<Long, ChunkReply.ArchiveFiles> answers =
-        context.disks.list(
-            inputs.readable,
-            (disk, e) -> {
-              context.failed(disk, e);
-              if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
-                tooOld.add(disk);
-              }
-            });
-    listedAll = answers.size() + tooOld.size() == inputs.readable.size();
-    unsupported = !hadBase && !tooOld.isEmpty() && tooOld.containsAll(inputs.readable);
+        context.disks.list(inputs.readable, context::failed);
+    listedAll = answers.size() == inputs.readable.size();
     listings
         .keySet()
         .removeIf(disk -> !inputs.readable.contains(disk) && !inputs.suspect.contains(disk));

@@ -141,8 +141,7 @@ public final class PeerRpc implements RaftServerRpc {
         requireAddressedToSelf(append.getServerRequest());
         long receivedNs = System.nanoTime();
         AppendEntriesReplyProto reply = handleAppend(append);
-        yield LeaseFields.stating(
-            reply, self.electionTimeout(), promise(append, reply, receivedNs));
+        yield LeaseFields.stating(reply, promise(append, reply, receivedNs));
       }
       case PeerMessage.SNAPSHOT -> {
         InstallSnapshotRequestProto snapshot = InstallSnapshotRequestProto.parseFrom(body);
