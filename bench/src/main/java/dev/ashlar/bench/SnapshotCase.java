@@ -1,4 +1,5 @@
 package dev.ashlar.bench;
+import dev.ashlar.replication.ObservedSink;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.RealWorld;
@@ -165,8 +166,9 @@ record SnapshotCase(
     LongAdder bytes = new LongAdder();
     long startNs = System.nanoTime();
     ChangeSink sink =
-        new StreamWriter(OutputStream.nullOutputStream())
-            .observed(change -> bytes.add(change.dataBytes()));
+        new ObservedSink(
+            new StreamWriter(OutputStream.nullOutputStream()),
+            change -> bytes.add(change.dataBytes()));
     sink.accept(source.header(base, snapshot));
     source.send(base, snapshot, sink);
     double ms = (System.nanoTime() - startNs) / 1e6;

@@ -20,7 +20,7 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.Modes;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.replication.Trees;
+import dev.ashlar.replication.TreeDeleter;
 import dev.ashlar.replication.internal.QuotaLimits;
 import java.io.Closeable;
 import java.io.IOException;
@@ -308,7 +308,7 @@ public final class AshlarFiles implements Closeable {
         () -> {
           FileNames.check(entry.name()); // "." and ".." would be emptied, and then stay
 
-          new Trees(client, RealWorld.INSTANCE).delete(entry.parent(), entry.name());
+          new TreeDeleter(client, RealWorld.INSTANCE).delete(entry.parent(), entry.name());
         });
     return true;
   }

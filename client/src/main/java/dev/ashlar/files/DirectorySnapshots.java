@@ -8,8 +8,8 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.Restorer;
-import dev.ashlar.replication.SnapshotDiff;
+import dev.ashlar.replication.PathDifferences;
+import dev.ashlar.replication.TreeRestore;
 import dev.ashlar.replication.internal.DirectoryRecall;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -100,10 +100,11 @@ public final class DirectorySnapshots {
     session.runInterruptibly(
         directory,
         () ->
-            SnapshotDiff.compare(session.client(), from, to, item -> action.accept(convert(item))));
+            PathDifferences.compare(
+                session.client(), from, to, item -> action.accept(convert(item))));
   }
 
-  private PathChange convert(SnapshotDiff.Item item) {
+  private PathChange convert(PathDifferences.Item item) {
     PathChange.Kind kind =
         switch (item.kind()) {
           case ADDED -> PathChange.Kind.ADDED;
@@ -158,7 +159,7 @@ public final class DirectorySnapshots {
     session.runInterruptibly(
         part,
         () ->
-            Restorer.restore(
+            TreeRestore.restore(
                 session.client(),
                 RealWorld.INSTANCE,
                 snapshot,

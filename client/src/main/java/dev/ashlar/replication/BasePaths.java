@@ -56,7 +56,7 @@ final class BasePaths {
 
   private static List<String> split(String path) throws AshlarException {
     if (!path.startsWith("/")) {
-      throw TreeEditor.invalid("a path does not start with '/'");
+      throw Change.invalid("a path does not start with '/'");
     }
     return List.of(path.substring(1).split("/", -1));
   }
@@ -72,7 +72,7 @@ final class BasePaths {
     for (String name : path.subList(shared, path.size())) {
       Attr next = lookup(inodes.isEmpty() ? root : inodes.getLast(), name);
       if (!next.isDirectory()) {
-        throw TreeEditor.invalid(name + " is not a directory in the base");
+        throw Change.invalid(name + " is not a directory in the base");
       }
       names.add(name);
       inodes.add(next.inode());

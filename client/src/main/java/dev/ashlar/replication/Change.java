@@ -1,5 +1,7 @@
 package dev.ashlar.replication;
 
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.Tag;
@@ -129,4 +131,9 @@ public sealed interface Change {
   @Tag(12)
   record Clone(long offset, long length, String basePath, long link, long sourceOffset)
       implements Change {}
+
+  /** The failure for records that no sender would write. */
+  static AshlarException invalid(String reason) {
+    return new AshlarException(ErrorCode.INVALID, "The stream is invalid: " + reason);
+  }
 }

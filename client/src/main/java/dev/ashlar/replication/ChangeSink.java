@@ -1,7 +1,8 @@
 package dev.ashlar.replication;
 
+import dev.ashlar.protocol.AshlarException;
 import java.io.IOException;
-import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Receives the records of a transfer, in order. */
 public interface ChangeSink {
@@ -18,8 +19,20 @@ public interface ChangeSink {
     return false;
   }
 
-  /** A view that also shows each record to an observer. */
-  default ChangeSink observed(Consumer<Change> observer) {
-    return new ObservedSink(this, observer);
+  /** The directory to which the records are applied as they are sent; null for a stream. */
+  default @Nullable Destination destination() {
+    return null;
+  }
+
+  /** A live directory that receives records, and that may refuse to move some of its objects. */
+  interface Destination {
+    /** Whether {@link #refusesMove} may be true for any object. */
+    boolean mayRefuseMoves();
+
+    /**
+     * Whether object lock or its bucket's history keeps an object of the base from moving, also
+     * when a transfer resumes.
+     */
+    boolean refusesMove(String basePath, String newPath) throws AshlarException;
   }
 }

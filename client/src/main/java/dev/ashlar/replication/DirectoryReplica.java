@@ -9,6 +9,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Replica.Point;
@@ -29,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  * @param notices receives messages for the user
  */
 public record DirectoryReplica(
-    AshlarFileSystem fs, World world, String path, Consumer<String> notices) implements Replica {
+    AshlarFileSystem fs, World world, String path, Consumer<String> notices)
+    implements ReplicatedDirectory {
   private long directory() throws AshlarException {
     return fs.resolve(path).attr().inode();
   }
@@ -55,7 +57,7 @@ public record DirectoryReplica(
   @Override
   public List<Point> snapshots() throws AshlarException {
     return all().stream()
-        .filter(snapshot -> !snapshot.name().equals(TreeReceiver.MARKER))
+        .filter(snapshot -> !snapshot.name().equals(ReceiveMarker.NAME))
         .map(DirectoryReplica::point)
         .toList();
   }
@@ -184,7 +186,7 @@ public record DirectoryReplica(
   }
 
   @Override
-  public void receive(StreamReader stream, boolean force, Consumer<Change> progress)
+  public void receive(ChangeSource stream, boolean force, Consumer<Change> progress)
       throws IOException {
     Change.Header header = stream.header();
     if (header.volumeBytes() == 0
@@ -196,7 +198,7 @@ public record DirectoryReplica(
         LockedVersions.requireNoneSince(fs, base);
       }
     }
-    Replica.super.receive(stream, force, progress);
+    ReplicatedDirectory.super.receive(stream, force, progress);
   }
 
   @Override
@@ -244,7 +246,8 @@ public record DirectoryReplica(
     }
     TreeReply.Snapshot base =
         all().stream().filter(own -> Objects.equals(own.guid(), baseGuid)).findFirst().orElse(null);
-    boolean changed = missing == 0 && !compare && TreeReceiver.firstChange(fs, base, top) != null;
+    boolean changed =
+        missing == 0 && !compare && PathDifferences.firstChange(fs, base, top) != null;
     if (base == null ? baseGuid != null || changed : changed && !force) {
       return;
     }

@@ -22,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * that the size of a new file tells an interrupted transfer where to resume.
  */
 final class FileEditor {
+  /** Files up to this size are read ahead, and are written in the background. */
+  static final int SMALL_BYTES = 256 << 10;
+
   private static final long COMMIT_BYTES = 128L << 20;
   private static final int MAX_COLLECTED = 64;
 
@@ -79,7 +82,7 @@ final class FileEditor {
   /** Takes a {@link Change.Data} or a {@link Change.Hole}. */
   void add(Change range, long offset, long length) throws AshlarException {
     if (offset < end || length > metadata.size() - offset) {
-      throw TreeEditor.invalid("a range of a file is out of order or beyond its end");
+      throw Change.invalid("a range of a file is out of order or beyond its end");
     }
     end = offset + length;
     if (end <= delivered) {
@@ -88,9 +91,7 @@ final class FileEditor {
     collected.add(range);
     pendingBytes += range instanceof Change.Data ? length : 0;
     pendingRanges++;
-    if (handle != null
-        || pendingBytes > TreeSender.SMALL_BYTES
-        || collected.size() > MAX_COLLECTED) {
+    if (handle != null || pendingBytes > SMALL_BYTES || collected.size() > MAX_COLLECTED) {
       writeCollected();
     }
     if (pendingBytes >= COMMIT_BYTES || pendingRanges >= COMMIT_RANGES) {

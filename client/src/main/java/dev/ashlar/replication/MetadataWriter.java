@@ -23,6 +23,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Gives an object the owner, extended attributes, mode and time of its {@link Change.Metadata}. */
 final class MetadataWriter {
+  /** The extended attribute that holds the policy of a directory. */
+  static final String POLICY = "ashlar.policy";
+
   private static final int PERMISSIONS = 07777;
 
   /** The extended attributes that are no part of an object's version. */
@@ -144,7 +147,7 @@ final class MetadataWriter {
         surplus.contains(BucketXattrs.VERSIONING) && new ObjectLocks(fs).concern(inode);
     Predicate<String> isCopied =
         name ->
-            name.equals(TreeSender.POLICY)
+            name.equals(POLICY)
                 ? mode.isLocal()
                 : !(keepsVersioning && name.equals(BucketXattrs.VERSIONING));
     boolean changed = false;

@@ -4,12 +4,15 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Looks up names. While they follow each other in one directory, it lists ahead, so that most need
@@ -61,5 +64,13 @@ final class NameLookups {
         Calls.orElse(
             () -> fs.readdir(directory, name, count).entries(), List.of(), ErrorCode.PERMISSION);
     page.forEach(entry -> ahead.put(entry.name(), entry.attr()));
+  }
+
+  /** Returns null if there is no such entry. */
+  static @Nullable Attr find(AshlarFileSystem fs, long directory, String name)
+      throws AshlarException {
+    FileNames.check(name);
+    Attr found = Calls.orNull(() -> fs.lookup(directory, name), ErrorCode.NOT_FOUND);
+    return found == null || SnapshotIds.slot(found.inode()) == SnapshotIds.LIST_SLOT ? null : found;
   }
 }

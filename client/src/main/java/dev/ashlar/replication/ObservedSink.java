@@ -2,12 +2,12 @@ package dev.ashlar.replication;
 
 import java.io.IOException;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A {@link ChangeSink} that passes each change to another sink, and also shows it to an observer.
- * See {@link ChangeSink#observed}.
  */
-record ObservedSink(ChangeSink target, Consumer<Change> observer) implements ChangeSink {
+public record ObservedSink(ChangeSink target, Consumer<Change> observer) implements ChangeSink {
   @Override
   public void accept(Change change) throws IOException {
     target.accept(change);
@@ -22,5 +22,10 @@ record ObservedSink(ChangeSink target, Consumer<Change> observer) implements Cha
   @Override
   public boolean acceptsClones() {
     return target.acceptsClones();
+  }
+
+  @Override
+  public @Nullable Destination destination() {
+    return target.destination();
   }
 }

@@ -66,7 +66,7 @@ final class QuotaEstimate implements ChangeSink, AutoCloseable {
       case Change.Enter m -> entered = m.basePath();
       case Change.Attach m -> attach(m.basePath(), base.entry(m.basePath()).attr());
       case Change.Create _ -> book(entered, new Totals(0, 0, 0, 1));
-      case Change.Update m -> update = new Update(m, base.entry(m.basePath()).attr());
+      case Change.Update m -> update = new Update(fs, m, base.entry(m.basePath()).attr());
       case Change.Data m -> write(m.offset(), m.bytes().length, true);
       case Change.Clone m -> write(m.offset(), m.length(), true);
       case Change.Hole m -> write(m.offset(), m.length(), false);
@@ -201,7 +201,7 @@ final class QuotaEstimate implements ChangeSink, AutoCloseable {
   }
 
   /** An object of the base between its {@link Change.Update} and its {@link Change.Close}. */
-  private final class Update {
+  private static final class Update {
     final Change.Update record;
     final Attr old;
     private final ChangedRanges extents;
@@ -214,7 +214,7 @@ final class QuotaEstimate implements ChangeSink, AutoCloseable {
      */
     private final List<DataRange> overwritten = new ArrayList<>();
 
-    Update(Change.Update record, Attr old) {
+    Update(AshlarFileSystem fs, Change.Update record, Attr old) {
       this.record = record;
       this.old = old;
       extents = new ChangedRanges(fs, null, old);

@@ -133,11 +133,11 @@ public interface Replica {
       throws IOException {}
 
   /** Receives a stream. If that fails, this side returns to its earlier state. */
-  default void receive(StreamReader stream, boolean force, Consumer<Change> progress)
+  default void receive(ChangeSource stream, boolean force, Consumer<Change> progress)
       throws IOException {
     try (Receiver receiver = receive(stream.header(), force)) {
       try {
-        stream.transferTo(receiver.observed(progress));
+        stream.transferTo(new ObservedSink(receiver, progress));
       } catch (IOException | RuntimeException e) {
         receiver.undo();
         throw e;

@@ -3,12 +3,7 @@ package dev.ashlar.replication;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.NodeType;
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Lists what was added, removed, changed and renamed between two states of a directory. */
@@ -33,17 +28,7 @@ public final class SnapshotDiff {
    */
   public record Item(Kind kind, String path, @Nullable String from, NodeType type) {}
 
-  private final AshlarFileSystem fs;
-  private final Locator inOld;
-  private final Locator inNew;
-  private final Snapshots.Visitor<Item> visitor;
-
-  private SnapshotDiff(AshlarFileSystem fs, long from, long to, Snapshots.Visitor<Item> visitor) {
-    this.fs = fs;
-    this.visitor = visitor;
-    inOld = new Locator(fs, from);
-    inNew = new Locator(fs, to);
-  }
+  private SnapshotDiff() {}
 
   /**
    * Visits the changes. A directory has not changed just because its entries have.
@@ -53,66 +38,19 @@ public final class SnapshotDiff {
    */
   public static void compare(
       AshlarFileSystem fs, long from, long to, Snapshots.Visitor<Item> visitor) throws IOException {
-    SnapshotDiff diff = new SnapshotDiff(fs, from, to, visitor);
-    TreeDifferences differences = new TreeDifferences(fs, from, to);
-    differences.entries(diff.inOld, diff.inNew, diff::entry);
-    differences.objects(diff::inode);
+    PathDifferences.compare(
+        fs,
+        from,
+        to,
+        item -> visitor.visit(new Item(kind(item), item.path(), item.from(), item.type())));
   }
 
-  private void entry(TreeReply.Difference entry) throws IOException {
-    Attr before = entry.before();
-    Attr after = entry.after();
-    String newPath = Subtrees.child(entry.newPath(), entry.name());
-    if (before != null
-        && after != null
-        && !before.isDirectory()
-        && NodeType.of(before) == NodeType.of(after)
-        && inNew.take(before) == null
-        && inOld.take(after) == null) {
-      visitor.visit(
-          new Item(
-              Kind.CHANGED,
-              newPath,
-              null,
-              NodeType.of(after))); // such as a link with another target
-      return;
-    }
-    if (before != null) {
-      walk(
-          Subtrees.child(entry.oldPath(), entry.name()),
-          new MasterReply.Entry(entry.name(), before),
-          Kind.REMOVED,
-          inNew);
-    }
-    if (after != null) {
-      walk(newPath, new MasterReply.Entry(entry.name(), after), Kind.ADDED, inOld);
-    }
-  }
-
-  private void walk(String topPath, MasterReply.Entry top, Kind kind, Locator other)
-      throws IOException {
-    Subtrees.Visitor each =
-        (_, path, entry) -> {
-          Attr attr = entry.attr();
-          TreeReply.Located there = other.take(attr);
-          if (there == null
-              || !(attr.isDirectory() || (attr.links() == 1 && there.attr().links() == 1))) {
-            visitor.visit(new Item(kind, path, null, NodeType.of(attr)));
-          } else if (kind == Kind.ADDED) {
-            visitor.visit(new Item(Kind.RENAMED, path, there.path(), NodeType.of(attr)));
-          }
-          return there == null && attr.isDirectory();
-        };
-    if (each.visit(0, topPath, top)) {
-      Subtrees.walk(Subtrees.committed(fs, other::prefetch), 0, topPath, top, each);
-    }
-  }
-
-  private void inode(TreeReply.Difference inode) throws IOException {
-    Attr before = Objects.requireNonNull(inode.before());
-    Attr after = Objects.requireNonNull(inode.after());
-    if (inode.xattrs() || TreeDifferences.differ(fs, before, after)) {
-      visitor.visit(new Item(Kind.CHANGED, inode.newPath(), null, NodeType.of(after)));
-    }
+  private static Kind kind(PathDifferences.Item item) {
+    return switch (item.kind()) {
+      case ADDED -> Kind.ADDED;
+      case REMOVED -> Kind.REMOVED;
+      case CHANGED -> Kind.CHANGED;
+      case RENAMED -> Kind.RENAMED;
+    };
   }
 }

@@ -19,7 +19,7 @@ import java.util.Arrays;
  * record; their order is left to the receiver. Fails with CORRUPT or INVALID. The source stays
  * open.
  */
-public final class StreamReader {
+public final class StreamReader implements ChangeSource {
   /** How far {@link #preview} reads ahead in a source that cannot be read twice. */
   private static final int PREVIEW_BYTES = 8 << 20;
 
@@ -60,17 +60,20 @@ public final class StreamReader {
   }
 
   /** The first record of the stream. */
+  @Override
   public Change.Header header() {
     return header;
   }
 
   /** Passes all records after the header to a sink; the last only if nothing follows it. */
+  @Override
   public void transferTo(ChangeSink sink) throws IOException {
     transferTo(sink, Long.MAX_VALUE);
   }
 
   /** Shows a sink the records of a file, or the first ones of a pipe, without consuming them. */
-  void preview(ChangeSink sink) throws IOException {
+  @Override
+  public void preview(ChangeSink sink) throws IOException {
     FileChannel file = origin < 0 ? null : ((FileInputStream) source).getChannel();
     long start = position;
     int startChecksum = checksum;

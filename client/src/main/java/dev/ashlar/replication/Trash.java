@@ -29,16 +29,16 @@ final class Trash {
     String plain = ".ashlar-transfer-" + before.id(); // the name in 0.5.0, which may have begun it
     String timed = plain + "-" + Long.toHexString(before.createdNs());
     boolean isOlder =
-        TreeEditor.find(fs, parent, plain) != null
-            && TreeEditor.find(fs, parent, timed) == null
-            && TreeEditor.find(fs, before.root(), plain) == null;
+        NameLookups.find(fs, parent, plain) != null
+            && NameLookups.find(fs, parent, timed) == null
+            && NameLookups.find(fs, before.root(), plain) == null;
     name = isOlder && parent == before.directory() ? plain : timed;
   }
 
   /** Call on one thread, before the other methods are used by several. */
   void create() throws AshlarException {
     if (inode == 0) {
-      Attr existing = TreeEditor.find(fs, parent, name);
+      Attr existing = NameLookups.find(fs, parent, name);
       inode = (existing == null ? fs.mkdir(parent, name, 0700) : existing).inode();
     }
   }
@@ -72,6 +72,6 @@ final class Trash {
 
   /** Deletes this directory with all that is left in it. */
   void delete(World world) throws IOException {
-    new Trees(fs, world, true).delete(parent, name);
+    new TreeDeleter(fs, world, true).delete(parent, name);
   }
 }

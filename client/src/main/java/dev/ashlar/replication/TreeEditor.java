@@ -20,7 +20,6 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.internal.LockedVersions;
 import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.util.ArrayDeque;
@@ -32,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * are looked up in that snapshot one name at a time, and everything else goes by inode, so no
  * record can reach outside of the directory. For one thread.
  */
-final class TreeEditor implements ChangeSink, AutoCloseable {
+final class TreeEditor implements ChangeSink, ChangeSink.Destination, AutoCloseable {
   /** The kinds of transfer. */
   enum Mode {
     /** Deletes nothing before the end, so that it can be undone exactly. */
@@ -128,18 +127,6 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     pin = fs.snapshots().pin(snapshot);
   }
 
-  static AshlarException invalid(String reason) {
-    return new AshlarException(ErrorCode.INVALID, "The stream is invalid: " + reason);
-  }
-
-  /** Returns null if there is no such entry. */
-  static @Nullable Attr find(AshlarFileSystem fs, long directory, String name)
-      throws AshlarException {
-    FileNames.check(name);
-    Attr found = Calls.orNull(() -> fs.lookup(directory, name), ErrorCode.NOT_FOUND);
-    return found == null || SnapshotIds.slot(found.inode()) == SnapshotIds.LIST_SLOT ? null : found;
-  }
-
   @Override
   public void accept(Change change) throws IOException {
     try {
@@ -160,10 +147,10 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
             || change instanceof Change.Hole
             || change instanceof Change.Clone
             || change instanceof Change.Close)) {
-      throw invalid("a file is not closed");
+      throw Change.invalid("a file is not closed");
     }
     switch (change) {
-      case Change.Header _ -> throw invalid("it has a second header");
+      case Change.Header _ -> throw Change.invalid("it has a second header");
       case Change.Detach m -> detach(m);
       case Change.Enter m -> enter(m.basePath());
       case Change.Attach m -> attach(m);
@@ -183,30 +170,22 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     return open == null || open.content == null ? 0 : open.content.delivered();
   }
 
-  /** The editor that applies the records of a sink as they are sent; null for a stream. */
-  static @Nullable TreeEditor behind(ChangeSink sink) {
-    return switch (sink) {
-      case TreeEditor editor -> editor;
-      case TreeReceiver receiver -> receiver.editor();
-      case ObservedSink view -> behind(view.target());
-      default -> null;
-    };
+  @Override
+  public Destination destination() {
+    return this;
   }
 
-  /** Whether {@link #refusesMove} may be true for any object. */
-  boolean mayRefuseMoves() {
+  @Override
+  public boolean mayRefuseMoves() {
     return versions.mayHaveLocks() || versions.keepsHistory() || mode == Mode.RESUME;
   }
 
-  /**
-   * Whether object lock or its bucket's history keeps an object of the base from moving, also when
-   * a transfer resumes.
-   */
-  boolean refusesMove(String basePath, String newPath) throws AshlarException {
+  @Override
+  public boolean refusesMove(String basePath, String newPath) throws AshlarException {
     Attr moved = base.entry(basePath).attr();
     return moved.isDirectory()
         ? isHeld(moved) || isHeld(Subtrees.find(fs, SnapshotIds.of(slot, root), newPath))
-        : LockedVersions.changesKey(basePath, newPath)
+        : VersionEditor.changesKey(basePath, newPath)
             && (versions.hasLock(moved.inode()) || versions.keepsHistoryOf(basePath));
   }
 
@@ -242,7 +221,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     FileEditor content = content();
     Attr source = m.basePath().isEmpty() ? created(m.link()) : base.entry(m.basePath()).attr();
     if (NodeType.of(source) != NodeType.FILE || m.sourceOffset() > source.size() - m.length()) {
-      throw invalid("it clones a range that no file has");
+      throw Change.invalid("it clones a range that no file has");
     }
     content.addClone(m, source.inode());
   }
@@ -250,27 +229,27 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
   /** The new file with a link number, which a background task may still be writing. */
   private Attr created(long link) throws IOException {
     trash.create();
-    Attr file = find(fs, trash.inode(), Trash.nameOfLink(link));
+    Attr file = NameLookups.find(fs, trash.inode(), Trash.nameOfLink(link));
     if (file == null) {
       tasks.drain();
-      file = find(fs, trash.inode(), Trash.nameOfLink(link));
+      file = NameLookups.find(fs, trash.inode(), Trash.nameOfLink(link));
     }
     if (file == null) {
-      throw invalid("it clones a file that it has not created");
+      throw Change.invalid("it clones a file that it has not created");
     }
     return file;
   }
 
   private FileEditor content() throws AshlarException {
     if (open == null || open.content == null) {
-      throw invalid("it has data outside of a file");
+      throw Change.invalid("it has data outside of a file");
     }
     return open.content;
   }
 
   private void beginPhase(int next) throws IOException {
     if (next < phase || directories.size() > 1) {
-      throw invalid("its records are out of order");
+      throw Change.invalid("its records are out of order");
     }
     if (next > phase) {
       tasks.drain();
@@ -323,7 +302,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
             tasks.drain();
             Attr live =
                 Calls.orNull(
-                    () -> find(fs, SnapshotIds.inode(parent), directory.name()),
+                    () -> NameLookups.find(fs, SnapshotIds.inode(parent), directory.name()),
                     ErrorCode.NOT_FOUND);
             if (live != null && TreeDifferences.isSameInode(live, directory.attr())) {
               versions.removeDirectory(SnapshotIds.inode(parent), directory.name(), live.inode());
@@ -344,7 +323,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
       if (isFile && versions.detach(old.inode(), isHistory, vacates)) {
         return;
       }
-      Attr live = find(fs, old.parent(), old.name());
+      Attr live = NameLookups.find(fs, old.parent(), old.name());
       if (live != null && live.inode() == old.inode() && kept) {
         trash.put(old.parent(), old.name(), old.inode());
       } else if (live != null && live.inode() == old.inode()) {
@@ -373,7 +352,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
 
   private Directory current() throws AshlarException {
     if (directories.isEmpty()) {
-      throw invalid("it has a name outside of a directory");
+      throw Change.invalid("it has a name outside of a directory");
     }
     return directories.getFirst();
   }
@@ -385,7 +364,9 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
   private @Nullable Attr leftover(String name) throws AshlarException {
     FileNames.check(name);
     versions.makeWay(current().inode, name);
-    return mode == Mode.RESUME || versions.leavesEntries() ? find(fs, current().inode, name) : null;
+    return mode == Mode.RESUME || versions.leavesEntries()
+        ? NameLookups.find(fs, current().inode, name)
+        : null;
   }
 
   private void attach(Change.Attach m) throws IOException {
@@ -442,7 +423,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
             mayHaveXattrs,
             () ->
                 Calls.orNull(
-                    () -> find(fs, SnapshotIds.of(slot, parent.inode), m.name()),
+                    () -> NameLookups.find(fs, SnapshotIds.of(slot, parent.inode), m.name()),
                     ErrorCode.NOT_FOUND));
     if (wanted.type() == NodeType.DIRECTORY) {
       long inode = (existing == null ? fs.mkdir(parent.inode, m.name(), 0700) : existing).inode();
@@ -497,7 +478,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
             ? new BasePaths.Found(0, "", fs.getattr(root))
             : base.entry(m.basePath());
     if (NodeType.of(old.attr()) != wanted.type()) {
-      throw invalid(m.basePath() + " has another type in the base");
+      throw Change.invalid(m.basePath() + " has another type in the base");
     }
     Attr live = present(old);
     var before = new MetadataWriter.Before(true, old::attr);
@@ -507,7 +488,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
       boolean isKept = isLocked || versions.keepsHistoryOf(m.basePath());
       boolean differs = isKept && attributes.differs(live, wanted);
       if (differs && vacate(old, live, !isLocked)) {
-        Attr resumed = find(fs, old.parent(), old.name());
+        Attr resumed = NameLookups.find(fs, old.parent(), old.name());
         if (resumed == null && versions.keepsHistory()) {
           // A restore takes no file's redundancy away.
           String policy = Policy.parse(wanted.policy()).m() > 0 ? wanted.policy() : live.policy();
@@ -575,7 +556,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
       Directory directory = current();
       Change.Metadata wanted = directory.metadata;
       if (wanted == null) {
-        throw invalid("it closes more than it opens");
+        throw Change.invalid("it closes more than it opens");
       }
       directories.pop();
       var before = new MetadataWriter.Before(directory.inherits, directory::reused);
@@ -587,7 +568,8 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     OrderedTasks.Step finish =
         () -> {
           Attr attr = complete(object);
-          if (object.link != 0 && find(fs, trash.inode(), Trash.nameOfLink(object.link)) == null) {
+          if (object.link != 0
+              && NameLookups.find(fs, trash.inode(), Trash.nameOfLink(object.link)) == null) {
             fs.link(attr.inode(), trash.inode(), Trash.nameOfLink(object.link));
           }
         };

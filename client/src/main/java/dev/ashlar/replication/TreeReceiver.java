@@ -28,17 +28,6 @@ import org.jspecify.annotations.Nullable;
  * other transfer rolls back to it first.
  */
 public final class TreeReceiver implements Replica.Receiver {
-  /** The name of the marker, also among the snapshots of a volume. */
-  public static final String MARKER = ReceiveMarker.NAME;
-
-  private static final class Modified extends IOException {
-    private static final long serialVersionUID = 1L;
-
-    Modified(String path) {
-      super(path);
-    }
-  }
-
   private final AshlarFileSystem fs;
   private final World world;
   private final String path;
@@ -135,18 +124,9 @@ public final class TreeReceiver implements Replica.Receiver {
    */
   static OptionalLong interrupted(List<Snapshot> snapshots) {
     return snapshots.stream()
-        .filter(snapshot -> snapshot.name().equals(MARKER))
+        .filter(snapshot -> snapshot.name().equals(ReceiveMarker.NAME))
         .mapToLong(Snapshot::guid)
         .findFirst();
-  }
-
-  /** Keeps an interrupted transfer from being resumed after its work was replaced. */
-  static void forgetInterrupted(AshlarFileSystem fs, long directory) throws AshlarException {
-    Snapshot left =
-        find(fs.snapshots().list(directory), snapshot -> snapshot.name().equals(MARKER));
-    if (left != null) {
-      fs.snapshots().delete(left);
-    }
   }
 
   /** Undoes an interrupted transfer for good. A safety snapshot keeps the state before. */
@@ -155,11 +135,12 @@ public final class TreeReceiver implements Replica.Receiver {
       throws IOException {
     long directory = fs.resolve(path).attr().inode();
     Snapshot left =
-        find(fs.snapshots().list(directory), snapshot -> snapshot.name().equals(MARKER));
+        find(
+            fs.snapshots().list(directory), snapshot -> snapshot.name().equals(ReceiveMarker.NAME));
     if (left == null) {
       return;
     }
-    Restorer restorer = new Restorer(fs, world, lock, left);
+    TreeRestore restorer = new TreeRestore(fs, world, lock, left);
     Snapshot safety = restorer.takeSafety();
     restorer.restoreAll(safety);
     notices.accept(
@@ -178,7 +159,8 @@ public final class TreeReceiver implements Replica.Receiver {
   private void prepare(boolean force) throws IOException {
     List<Snapshot> snapshots = fs.snapshots().list(directory);
     Snapshot taken = find(snapshots, snapshot -> snapshot.name().equals(header.name()));
-    if (header.name().equals(MARKER) || (taken != null && taken.guid() != header.guid())) {
+    if (header.name().equals(ReceiveMarker.NAME)
+        || (taken != null && taken.guid() != header.guid())) {
       throw new AshlarException(
           ErrorCode.EXISTS,
           path
@@ -203,13 +185,13 @@ public final class TreeReceiver implements Replica.Receiver {
               + path
               + " has not received: send that first, or give --since a snapshot that both sides have");
     }
-    Snapshot left = find(snapshots, snapshot -> snapshot.name().equals(MARKER));
+    Snapshot left = find(snapshots, snapshot -> snapshot.name().equals(ReceiveMarker.NAME));
     if (left != null && base != null && base.id() > left.id()) {
       fs.snapshots().delete(left); // this transfer starts from what that one left
       left = null;
     }
     Snapshot frozen = left == null ? createMarker() : left;
-    Restorer restorer = base == null ? null : new Restorer(fs, world, lock, base);
+    TreeRestore restorer = base == null ? null : new TreeRestore(fs, world, lock, base);
     try {
       if (mustUndo(base, frozen, force)) {
         forced = Objects.requireNonNull(restorer).takeSafety();
@@ -254,7 +236,7 @@ public final class TreeReceiver implements Replica.Receiver {
   /** Whether the directory has changed since the base. Fails unless that may be undone. */
   private boolean mustUndo(@Nullable Snapshot base, Snapshot frozen, boolean force)
       throws IOException {
-    String changed = firstChange(fs, base, frozen.root());
+    String changed = PathDifferences.firstChange(fs, base, frozen.root());
     if (changed == null) {
       return false;
     }
@@ -280,7 +262,9 @@ public final class TreeReceiver implements Replica.Receiver {
 
   private Snapshot createMarker() throws AshlarException {
     return fs.snapshots()
-        .create(new TreeCommand.CreateSnapshot(directory, MARKER, header.transfer(), true, 0));
+        .create(
+            new TreeCommand.CreateSnapshot(
+                directory, ReceiveMarker.NAME, header.transfer(), true, 0));
   }
 
   /**
@@ -292,7 +276,7 @@ public final class TreeReceiver implements Replica.Receiver {
         snapshots.stream()
             .anyMatch(each ->
                 each.id() > left.id()
-                    && SnapshotNames.isTimed(Restorer.SAFETY_PREFIX, each.name()));
+                    && SnapshotNames.isTimed(TreeRestore.SAFETY_PREFIX, each.name()));
     // Unless the masters have fenced the directory, others may have written to it meanwhile.
     if (!wasUndoing
         && left.guid() == header.transfer()
@@ -311,36 +295,13 @@ public final class TreeReceiver implements Replica.Receiver {
    * @param notice a message for the user, or null
    */
   private Snapshot returnTo(Snapshot earlier, @Nullable String notice) throws IOException {
-    Restorer restorer = new Restorer(fs, world, lock, earlier);
+    TreeRestore restorer = new TreeRestore(fs, world, lock, earlier);
     Snapshot safety = restorer.takeSafety();
     if (notice != null) {
       notices.accept(notice + "; " + path + "@" + safety.name() + " keeps the previous state");
     }
     restorer.restoreAll(safety);
     return safety;
-  }
-
-  /**
-   * A path that differs between the base, or an empty directory, and a later state; null if none
-   * does.
-   */
-  static @Nullable String firstChange(AshlarFileSystem fs, @Nullable Snapshot base, long tree)
-      throws IOException {
-    if (base == null) {
-      return fs.readdir(tree, "", 1).entries().isEmpty() ? null : "/";
-    }
-    try {
-      SnapshotDiff.compare(
-          fs,
-          base.root(),
-          tree,
-          change -> {
-            throw new Modified(change.path());
-          });
-      return null;
-    } catch (Modified e) {
-      return e.getMessage();
-    }
   }
 
   @Override
@@ -373,7 +334,8 @@ public final class TreeReceiver implements Replica.Receiver {
     return true;
   }
 
-  @Nullable TreeEditor editor() {
+  @Override
+  public @Nullable Destination destination() {
     return editor;
   }
 
@@ -389,7 +351,7 @@ public final class TreeReceiver implements Replica.Receiver {
       fs.snapshots().delete(returnTo(earlier, null));
       fs.snapshots().delete(Objects.requireNonNull(marker));
       if (wasTorn) {
-        var _ = fs.snapshots().create(directory, MARKER);
+        var _ = fs.snapshots().create(directory, ReceiveMarker.NAME);
       }
       if (forced != null) {
         fs.snapshots().delete(forced);

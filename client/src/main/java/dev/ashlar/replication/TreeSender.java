@@ -32,12 +32,6 @@ import org.jspecify.annotations.Nullable;
  * changes, and memory with the number of new hard-linked files. For one transfer.
  */
 final class TreeSender implements AutoCloseable {
-  /** The extended attribute that holds the policy of a directory. */
-  static final String POLICY = "ashlar.policy";
-
-  /** Files up to this size are read ahead, and are written in the background. */
-  static final int SMALL_BYTES = 256 << 10;
-
   private final AshlarFileSystem fs;
   private final ChangeSink sink;
   private final @Nullable TreeEditor local;
@@ -88,9 +82,9 @@ final class TreeSender implements AutoCloseable {
   }
 
   private void pinRefusedMoves(long from, long to) throws IOException {
-    TreeEditor destination = TreeEditor.behind(sink);
+    ChangeSink.Destination destination = sink.destination();
     if (destination != null && destination.mayRefuseMoves()) {
-      SnapshotDiff.compare(
+      PathDifferences.compare(
           fs,
           from,
           to,
@@ -168,7 +162,7 @@ final class TreeSender implements AutoCloseable {
 
   private void sendChanges(TreeDifferences differences, Locator inNew) throws IOException {
     differences.entries(TreeReply.Difference::before, inNew, entry -> detach(entry, inNew));
-    if (local == null && compared == null && TreeEditor.behind(sink) != null) {
+    if (local == null && compared == null && sink.destination() != null) {
       differences.objects(this::protect);
     }
     differences.entries(TreeReply.Difference::after, inBase, this::attach);
@@ -417,7 +411,7 @@ final class TreeSender implements AutoCloseable {
             target.accept(new Change.Close());
           };
       List<Change> records = new ArrayList<>(List.of(first));
-      boolean readAhead = local == null && index == null && attr.size() <= SMALL_BYTES;
+      boolean readAhead = local == null && index == null && attr.size() <= FileEditor.SMALL_BYTES;
       if (readAhead) {
         rest.sendTo(records::add);
       }
@@ -441,7 +435,7 @@ final class TreeSender implements AutoCloseable {
   private Change.Metadata metadata(Attr attr) throws AshlarException {
     List<CommitFiles.Xattr> xattrs = new ArrayList<>();
     for (String name : outline ? List.<String>of() : fs.listxattrs(attr.inode())) {
-      if (local != null || !name.equals(POLICY)) {
+      if (local != null || !name.equals(MetadataWriter.POLICY)) {
         xattrs.add(new CommitFiles.Xattr(name, fs.getxattr(attr.inode(), name)));
       }
     }

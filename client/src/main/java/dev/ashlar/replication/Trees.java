@@ -1,18 +1,10 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.BucketView;
-import dev.ashlar.client.Guard;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.internal.Subtrees;
-import dev.ashlar.replication.internal.TreeLock;
-import dev.ashlar.replication.internal.TreeRemoval;
-import java.io.Closeable;
 import java.io.IOException;
 import java.util.List;
 
@@ -37,15 +29,7 @@ public record Trees(AshlarFileSystem fs, World world, boolean removesVersions) {
 
   /** Like {@link #requireNoSnapshots}, for several trees at once. */
   public void requireRemovable(List<Long> directories) throws AshlarException {
-    if (directories.isEmpty()) {
-      return;
-    }
-    RemovalCheck check = new RemovalCheck(fs);
-    for (long directory : directories) {
-      if (!SnapshotIds.isFrozen(directory)) { // else the first change is refused
-        check.requireTree(directory);
-      }
-    }
+    deleter().requireRemovable(directories);
   }
 
   /**
@@ -53,7 +37,7 @@ public record Trees(AshlarFileSystem fs, World world, boolean removesVersions) {
    * uid.
    */
   public void requireRemovableBelow(long directory) throws AshlarException {
-    new RemovalCheck(fs).requirePart(directory, 0, "/"::equals);
+    deleter().requireRemovableBelow(directory);
   }
 
   /**
@@ -61,59 +45,12 @@ public record Trees(AshlarFileSystem fs, World world, boolean removesVersions) {
    * the directories that are moved away before their turn.
    */
   public void delete(long parent, String name) throws IOException {
-    Attr top = TreeEditor.find(fs, parent, name);
-    if (top != null && top.isDirectory()) {
-      delete(parent, name, top);
-    }
+    deleter().delete(parent, name);
   }
 
   /** Like {@link #delete(long, String)}, but leaves another directory that has taken the name. */
   public void delete(long parent, String name, Attr top) throws IOException {
-    requireNoSnapshots(top.inode());
-    try (OrderedTasks tasks = new OrderedTasks(world);
-        TreeRemoval removal =
-            new TreeRemoval() {
-              @Override
-              protected Closeable lockTree(long directory) throws AshlarException {
-                return new TreeLock(fs, directory);
-              }
-
-              @Override
-              protected boolean isVersionedBucket(long directory) throws AshlarException {
-                return new BucketView(fs).isVersioned(directory);
-              }
-
-              @Override
-              protected boolean removesVersions() {
-                return removesVersions;
-              }
-
-              @Override
-              protected Attr lookup(long directory, String entry) throws AshlarException {
-                return fs.lookup(directory, entry);
-              }
-
-              @Override
-              protected void unlink(long directory, String path, MasterReply.Entry entry)
-                  throws IOException {
-                tasks.run(() ->
-                    whileListed(directory, entry).run(() -> fs.unlink(directory, entry.name())));
-              }
-
-              @Override
-              protected void rmdir(long directory, String path, MasterReply.Entry entry)
-                  throws IOException {
-                tasks.then(() ->
-                    whileListed(directory, entry).run(() -> fs.rmdir(directory, entry.name())));
-              }
-
-              private Guard whileListed(long directory, MasterReply.Entry entry) {
-                return fs.guard().named(directory, entry.name(), entry.attr().inode());
-              }
-            }) {
-      removal.run(Subtrees.committed(fs), parent, name, new MasterReply.Entry(name, top));
-      tasks.drain();
-    }
+    deleter().delete(parent, name, top);
   }
 
   /**
@@ -121,14 +58,10 @@ public record Trees(AshlarFileSystem fs, World world, boolean removesVersions) {
    * snapshot of its own meanwhile, which a crash leaves behind.
    */
   public void cloneInto(TreeReply.Snapshot source, long directory) throws IOException {
-    TreeReply.Snapshot empty = fs.snapshots().create(directory, "before-clone");
-    try (var _ = fs.snapshots().pin(source);
-        TreeLock lock = new TreeLock(fs, directory);
-        TreeEditor editor =
-            new TreeEditor(fs, lock.posix(), world, empty.root(), empty, TreeEditor.Mode.REVERT);
-        TreeSender sender = new TreeSender(fs, world, editor, editor)) {
-      sender.sendTree(0, source.root());
-    }
-    fs.snapshots().delete(empty);
+    SnapshotClone.into(fs, world, source, directory);
+  }
+
+  private TreeDeleter deleter() {
+    return new TreeDeleter(fs, world, removesVersions);
   }
 }

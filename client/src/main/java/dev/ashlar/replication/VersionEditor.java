@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * Trash}, so it waits among the old versions of its key. A restore also leaves the files that it
  * replaces there. Memory grows with the number of moved files.
  */
-final class VersionEditor {
+public final class VersionEditor {
   private record Entry(long directory, String name) {}
 
   private final AshlarFileSystem fs;
@@ -186,7 +187,7 @@ final class VersionEditor {
       String start =
           name.substring(
               0, name.offsetByCodePoints(0, Math.min(30, name.codePointCount(0, name.length()))));
-      String aside = start + "-" + Restorer.SAFETY_PREFIX + fs.lookup(parent, name).inode();
+      String aside = start + "-" + TreeRestore.SAFETY_PREFIX + fs.lookup(parent, name).inode();
       fs.rename(parent, name, parent, aside, true, false);
     }
   }
@@ -253,5 +254,11 @@ final class VersionEditor {
         return;
       }
     }
+  }
+
+  /** Whether a rename does more than to turn a current version into an old one, or the reverse. */
+  public static boolean changesKey(String from, String to) {
+    return Stream.of(from, to)
+        .noneMatch(path -> Paths.name(path).startsWith(ObjectVersion.RESERVED));
   }
 }

@@ -1,4 +1,5 @@
 package dev.ashlar.cli.snapshot;
+import dev.ashlar.replication.ObservedSink;
 
 import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.Invocation;
@@ -54,9 +55,11 @@ public final class SnapshotStreams {
       Replica.Point snapshot = source.named(name);
       Replica.Point base = since == null ? null : source.named(since);
       ChangeSink sink =
-          new StreamWriter(
-                  Channels.newOutputStream(new StandardOutput(in.terminal())), !in.has("no-clones"))
-              .observed(change -> progress.bytes(change.dataBytes()));
+          new ObservedSink(
+              new StreamWriter(
+                  Channels.newOutputStream(new StandardOutput(in.terminal())),
+                  !in.has("no-clones")),
+              change -> progress.bytes(change.dataBytes()));
       sink.accept(source.header(base, snapshot));
       source.send(base, snapshot, sink);
     }

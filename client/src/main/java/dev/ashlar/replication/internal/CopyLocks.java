@@ -11,8 +11,8 @@ import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectLock.Mode;
 import dev.ashlar.replication.OrderedTasks;
+import dev.ashlar.replication.PathDifferences;
 import dev.ashlar.replication.Replica.Point;
-import dev.ashlar.replication.SnapshotDiff;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
@@ -104,7 +104,7 @@ final class CopyLocks {
         tasks.drain();
         from.fs().snapshots().compare(base, next, false, changed -> each.visit(changed.newPath()));
         tasks.drain();
-        SnapshotDiff.compare(from.fs(), base, next, item -> each.visit(item.path()));
+        PathDifferences.compare(from.fs(), base, next, item -> each.visit(item.path()));
       }
       tasks.drain();
     }

@@ -6,8 +6,9 @@ import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.CopyHolds;
-import dev.ashlar.replication.DirectoryReplica;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.replication.Replica.Point;
+import dev.ashlar.replication.ReplicatedDirectory;
 import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.replication.internal.ReplicationJob.Side;
 import java.io.IOException;
@@ -61,7 +62,7 @@ public final class JobEnd {
     SnapshotList own = new SnapshotList(to.replica());
     boolean wasCopy =
         !own.heldBy(CopyHolds.COPY).isEmpty() || !own.heldBy(CopyHolds.PROMOTED).isEmpty();
-    if (to.replica() instanceof DirectoryReplica tree && tree.interrupted().isPresent()) {
+    if (to.replica() instanceof ReplicatedDirectory tree && tree.interrupted().isPresent()) {
       try (TreeLock lock = new TreeLock(tree.fs(), Site.of(tree).top())) {
         TreeReceiver.abandon(tree.fs(), Site.of(tree).world(), lock, tree.path(), notices);
       }
@@ -69,16 +70,16 @@ public final class JobEnd {
     if (wasCopy) {
       end(from, to, keep, _ -> {});
     } else {
-      var _ = own.remove(List.of(new Point(TreeReceiver.MARKER, 0, 0)));
+      var _ = own.remove(List.of(new Point(ReceiveMarker.NAME, 0, 0)));
     }
     own.release(CopyHolds.SOURCE + outgoing);
-    var _ = own.remove(own.named(JobHistory.prefix(outgoing)));
+    var _ = own.remove(own.named(SnapshotList.prefix(outgoing)));
     if (from != null) {
       SnapshotList source = new SnapshotList(from.replica());
       source.release(CopyHolds.COPY);
       source.release(CopyHolds.PROMOTED);
       source.release(CopyHolds.SOURCE + to.id());
-      var _ = source.remove(source.named(JobHistory.prefix(to.id())));
+      var _ = source.remove(source.named(SnapshotList.prefix(to.id())));
     }
   }
 
@@ -93,8 +94,8 @@ public final class JobEnd {
       throws IOException {
     SnapshotList source = from == null ? null : new SnapshotList(from.replica());
     SnapshotList copy = new SnapshotList(to.replica());
-    List<Point> bases = source == null ? List.of() : source.named(JobHistory.prefix(to.id()));
-    List<Point> rounds = copy.named(JobHistory.prefix(to.id()));
+    List<Point> bases = source == null ? List.of() : source.named(SnapshotList.prefix(to.id()));
+    List<Point> rounds = copy.named(SnapshotList.prefix(to.id()));
     if (bases.isEmpty()
         && rounds.isEmpty()
         && copy.heldBy(CopyHolds.COPY).isEmpty()
@@ -105,7 +106,7 @@ public final class JobEnd {
     }
     to.replica().requireComplete();
     // A volume is complete without its unfinished transfer.
-    var _ = copy.remove(List.of(new Point(TreeReceiver.MARKER, 0, 0)));
+    var _ = copy.remove(List.of(new Point(ReceiveMarker.NAME, 0, 0)));
     if (source != null) {
       source.release(CopyHolds.SOURCE + to.id());
       notices.accept(
@@ -115,7 +116,7 @@ public final class JobEnd {
               + Plural.of(bases.size(), "snapshot")
               + " on the source");
     }
-    if (from != null && source != null && !source.named(JobHistory.prefix(from.id())).isEmpty()) {
+    if (from != null && source != null && !source.named(SnapshotList.prefix(from.id())).isEmpty()) {
       notices.accept(
           "The source is or was a copy too. 'ashlar replicate --end --keep 0' without --to removes that history");
     }
@@ -127,7 +128,7 @@ public final class JobEnd {
     copy.release(CopyHolds.COPY);
     copy.release(CopyHolds.PROMOTED);
     // Safety snapshots may hold the only copy of some writes, so only the user removes them.
-    copy.where(point -> SnapshotNames.isGenerated(point.name()) && !JobHistory.isRound(point))
+    copy.where(point -> SnapshotNames.isGenerated(point.name()) && !SnapshotList.isRound(point))
         .forEach(point ->
             notices.accept(
                 "The copy's safety snapshot " + point.name() + " stays until you remove it"));

@@ -31,7 +31,6 @@ import org.jspecify.annotations.Nullable;
  * as if its rounds went on. Other jobs that share a side are left alone.
  */
 final class JobHistory {
-  static final String PREFIX = "replica-";
 
   final JobSettings settings;
   private final JobSettings earlier;
@@ -57,7 +56,7 @@ final class JobHistory {
     this.notices = notices;
     this.from = from;
     this.to = to;
-    List<Point> rounds = copy.named(prefix(to.id()));
+    List<Point> rounds = copy.named(SnapshotList.prefix(to.id()));
     Job incoming = source.note(CopyHolds.COPY).map(JobNote::job).orElse(null);
     Optional<JobNote> reversed =
         incoming == null ? Optional.empty() : copy.note(CopyHolds.SOURCE + incoming.id());
@@ -83,10 +82,12 @@ final class JobHistory {
     if (incoming != null) {
       reverse = reversed.isPresent() ? incoming : null;
     } else if (base != null
-        && SnapshotNames.isTimed(prefix(from.id()), base.name())
+        && SnapshotNames.isTimed(SnapshotList.prefix(from.id()), base.name())
         && !rounds.isEmpty()) {
       // The reverse job could not store its settings, or has lost them.
-      reverse = new Job(from.id(), JobSettings.initial(source.named(prefix(from.id())), true));
+      reverse =
+          new Job(
+              from.id(), JobSettings.initial(source.named(SnapshotList.prefix(from.id())), true));
     } else {
       reverse = own.map(JobNote::reverse).orElse(null);
     }
@@ -106,15 +107,6 @@ final class JobHistory {
               + to.id()
               + ": give this copy another name with --as");
     }
-  }
-
-  /** Whether a snapshot is a round of any job. */
-  static boolean isRound(Point point) {
-    return point.name().startsWith(PREFIX) && SnapshotNames.isGenerated(point.name());
-  }
-
-  static String prefix(String id) {
-    return PREFIX + id + "-";
   }
 
   /**
@@ -142,7 +134,9 @@ final class JobHistory {
     List<Point> series =
         scheduled
             ? copy.heldBy(CopyHolds.HISTORY)
-            : isRound(sent) ? copy.named(prefix(job.id())) : List.of(received);
+            : SnapshotList.isRound(sent)
+                ? copy.named(SnapshotList.prefix(job.id()))
+                : List.of(received);
     if (!settings.lock().isZero()
         && series.stream()
             .noneMatch(
@@ -181,7 +175,7 @@ final class JobHistory {
   void prune(Point base) throws IOException {
     SnapshotList source = new SnapshotList(from.replica());
     SnapshotList copy = new SnapshotList(to.replica());
-    List<Point> rounds = copy.named(prefix(job.id()));
+    List<Point> rounds = copy.named(SnapshotList.prefix(job.id()));
     Instant now = copy.now();
     List<Point> expired = expired(copy, job, source, 0, now);
     List<Point> anyway = expired(copy, new Job(job.id(), earlier), source, 0, now);
@@ -200,22 +194,23 @@ final class JobHistory {
       List<Point> bases =
           source.heldBy(CopyHolds.SOURCE + formerId).stream().filter(copy::has).toList();
       source.release(CopyHolds.SOURCE + formerId, bases);
-      var _ = source.remove(bases.stream().filter(JobHistory::isRound).toList());
+      var _ = source.remove(bases.stream().filter(SnapshotList::isRound).toList());
       notices.accept(
           "The copy was renamed. Its snapshots named "
-              + prefix(formerId)
+              + SnapshotList.prefix(formerId)
               + "* stay until you remove them");
     }
     // Remove the reverse job's bases, and other jobs' snapshots that seeded the copy.
     var _ =
         copy.remove(
             copy.where(point ->
-                isRound(point)
+                SnapshotList.isRound(point)
                     && !rounds.contains(point)
                     && (source.has(point)
                         || (reverse != null
-                            && SnapshotNames.isTimed(prefix(reverse.id()), point.name())))));
-    List<Point> own = source.named(prefix(job.id()));
+                            && SnapshotNames.isTimed(
+                                SnapshotList.prefix(reverse.id()), point.name())))));
+    List<Point> own = source.named(SnapshotList.prefix(job.id()));
     var _ = source.remove(own.subList(0, Math.max(0, own.indexOf(base))));
   }
 
@@ -227,7 +222,7 @@ final class JobHistory {
    */
   private static List<Point> expired(
       SnapshotList side, Job job, SnapshotList other, int later, Instant now) {
-    List<Point> rounds = side.named(prefix(job.id()));
+    List<Point> rounds = side.named(SnapshotList.prefix(job.id()));
     return Stream.concat(
             (later == 0
                     ? job.settings().expired(rounds, now)

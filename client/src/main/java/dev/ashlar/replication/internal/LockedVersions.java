@@ -23,14 +23,14 @@ import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.PathDifferences;
 import dev.ashlar.replication.Replica.Point;
-import dev.ashlar.replication.SnapshotDiff;
+import dev.ashlar.replication.VersionEditor;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -82,7 +82,7 @@ public final class LockedVersions {
           }
         };
     if (site.locks().concern(site.top())) {
-      SnapshotDiff.compare(
+      PathDifferences.compare(
           site.fs(),
           base,
           site.top(),
@@ -90,22 +90,16 @@ public final class LockedVersions {
             if (item.from() != null && item.type() == NodeType.DIRECTORY) {
               site.forEachBelow(site.top(), item.path(), check);
             } else if (item.from() == null
-                ? isWritten(item, SnapshotDiff.Kind.ADDED)
-                : changesKey(item.from(), item.path())) {
+                ? isWritten(item, PathDifferences.Kind.ADDED)
+                : VersionEditor.changesKey(item.from(), item.path())) {
               check.visit(item.path());
             }
           });
     }
   }
 
-  /** Whether a rename does more than to turn a current version into an old one, or the reverse. */
-  public static boolean changesKey(String from, String to) {
-    return Stream.of(from, to)
-        .noneMatch(path -> Paths.name(path).startsWith(ObjectVersion.RESERVED));
-  }
-
-  private static boolean isWritten(SnapshotDiff.Item item, SnapshotDiff.Kind how) {
-    return item.kind() == how || item.kind() == SnapshotDiff.Kind.CHANGED;
+  private static boolean isWritten(PathDifferences.Item item, PathDifferences.Kind how) {
+    return item.kind() == how || item.kind() == PathDifferences.Kind.CHANGED;
   }
 
   /**
@@ -143,12 +137,12 @@ public final class LockedVersions {
       return;
     }
     long common = to.root(base.guid());
-    SnapshotDiff.compare(
+    PathDifferences.compare(
         from.fs(),
         from.root(base.guid()),
         next,
         item -> {
-          if (isWritten(item, SnapshotDiff.Kind.REMOVED)
+          if (isWritten(item, PathDifferences.Kind.REMOVED)
               && Subtrees.enclosing(item.path(), buckets.keySet()) != null) {
             keepIfBound(to.find(common, item.path()));
           }

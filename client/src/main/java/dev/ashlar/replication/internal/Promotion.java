@@ -4,16 +4,17 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.CopyHolds;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.message.ReplicaState;
-import dev.ashlar.replication.DirectoryReplica;
+import dev.ashlar.replication.PathDifferences;
 import dev.ashlar.replication.Replica.Point;
-import dev.ashlar.replication.Restorer;
-import dev.ashlar.replication.SnapshotDiff;
+import dev.ashlar.replication.ReplicatedDirectory;
 import dev.ashlar.replication.TreeReceiver;
+import dev.ashlar.replication.TreeRestore;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -59,18 +60,9 @@ public final class Promotion {
     promote(side, state, notices, _ -> {});
   }
 
-  /** For a promotion that has got its lock: a faster one may have let clients write meanwhile. */
-  public static void requireNotPromoted(SideRoles roles) throws AshlarException {
-    if (roles.states().stream().noneMatch(state -> state.role().isReadOnly())) {
-      throw new AshlarException(
-          ErrorCode.CONFLICT,
-          "Another command has promoted it meanwhile; repeat this one to finish the rest");
-    }
-  }
-
   /** Refuses to take one member out of a job for a site, which would stop or undo that. */
   public static void requireNoMember(ReplicationJob.Side side) throws IOException {
-    SideRoles roles = SideRoles.of(side.replica()).orElse(null);
+    SideRoles roles = SnapshotList.roles(side.replica()).orElse(null);
     for (ReplicaState state : roles == null ? List.<ReplicaState>of() : roles.states()) {
       if (state.role().isReadOnly() && !state.siteJob().isEmpty()) {
         throw new AshlarException(
@@ -95,8 +87,8 @@ public final class Promotion {
       Consumer<String> summary)
       throws IOException {
     SnapshotList copy = new SnapshotList(side.replica());
-    SideRoles roles = SideRoles.of(side.replica()).orElse(null);
-    ReplicaState demoted = roles == null ? null : roles.demotion(copy).orElse(null);
+    SideRoles roles = SnapshotList.roles(side.replica()).orElse(null);
+    ReplicaState demoted = roles == null ? null : copy.demotion(roles).orElse(null);
     if (roles != null && demoted != null) {
       revert(side, state, notices, () -> roles.reinstate(demoted));
       summary.accept("This side is writable again. It lacks what was written to " + demoted.peer());
@@ -121,9 +113,9 @@ public final class Promotion {
           // A round may have arrived, but not been held.
           SnapshotList after = new SnapshotList(side.replica());
           Point round =
-              after.named(JobHistory.prefix(note.job().id())).stream()
+              after.named(SnapshotList.prefix(note.job().id())).stream()
                   .reduce(after.heldBy(CopyHolds.COPY).getLast(), (_, later) -> later);
-          if (side.replica() instanceof DirectoryReplica directory) {
+          if (side.replica() instanceof ReplicatedDirectory directory) {
             lacks.addAll(CopySettings.activate(Site.of(directory), round, notices));
           }
           after.moveHold(round, CopyHolds.PROMOTED, after.note(CopyHolds.COPY).orElse(note));
@@ -148,13 +140,13 @@ public final class Promotion {
       Consumer<String> notices,
       Calls.Action<IOException> changeRole)
       throws IOException {
-    if (side.replica() instanceof DirectoryReplica directory) {
+    if (side.replica() instanceof ReplicatedDirectory directory) {
       Site site = Site.of(directory);
       try (TreeLock lock = new TreeLock(site.fs(), site.top())) {
         TreeReceiver.abandon(site.fs(), site.world(), lock, site.path(), notices);
         if (state != null) {
-          requireNotPromoted(SideRoles.of(directory).orElseThrow());
-          Restorer.revertCopy(
+          SnapshotList.roles(directory).orElseThrow().requireNotPromoted();
+          TreeRestore.revertCopy(
               site.fs(), site.world(), lock, site.fs().snapshots().get(site.top(), state), notices);
         }
         changeRole.run();
@@ -163,8 +155,7 @@ public final class Promotion {
       volume.revert(state, changeRole);
     } else {
       changeRole.run();
-      var _ =
-          new SnapshotList(side.replica()).remove(List.of(new Point(TreeReceiver.MARKER, 0, 0)));
+      var _ = new SnapshotList(side.replica()).remove(List.of(new Point(ReceiveMarker.NAME, 0, 0)));
     }
   }
 
@@ -177,7 +168,7 @@ public final class Promotion {
     Set<String> withRules =
         copy.byPath(copy.top(), lifecycles(copy), ObjectReply.Lifecycle::bucket).keySet();
     AtomicBoolean written = new AtomicBoolean();
-    SnapshotDiff.compare(
+    PathDifferences.compare(
         copy.fs(),
         copy.root(fetched.guid()),
         copy.top(),
@@ -185,7 +176,7 @@ public final class Promotion {
           if (written.get()) {
             return;
           }
-          if (item.kind() == SnapshotDiff.Kind.REMOVED) {
+          if (item.kind() == PathDifferences.Kind.REMOVED) {
             written.set(
                 withRules.stream()
                     .noneMatch(
@@ -193,7 +184,7 @@ public final class Promotion {
             return;
           }
           Attr added =
-              item.kind() == SnapshotDiff.Kind.ADDED ? copy.find(copy.top(), item.path()) : null;
+              item.kind() == PathDifferences.Kind.ADDED ? copy.find(copy.top(), item.path()) : null;
           written.set(
               !(item.path() + "/").contains("/" + ObjectVersion.DIRECTORY + "/")
                   || (added != null && !added.isDirectory() && added.size() > 0));

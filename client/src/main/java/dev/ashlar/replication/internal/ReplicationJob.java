@@ -13,10 +13,11 @@ import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.replication.Change;
 import dev.ashlar.replication.ChangeSink;
-import dev.ashlar.replication.DirectoryReplica;
+import dev.ashlar.replication.ObservedSink;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replica.Point;
-import dev.ashlar.replication.Restorer;
+import dev.ashlar.replication.ReplicatedDirectory;
+import dev.ashlar.replication.TreeRestore;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -75,11 +76,11 @@ public record ReplicationJob(
   public Point round(JobSettings.Options options, boolean forced, boolean current)
       throws IOException {
     Point round = roundOrDemote(options, forced, current);
-    SideRoles roles = SideRoles.of(from.replica).orElse(null);
+    SideRoles roles = SnapshotList.roles(from.replica).orElse(null);
     ReplicaState demoted =
         roles == null || !forced
             ? null
-            : roles.demotion(new SnapshotList(from.replica)).orElse(null);
+            : new SnapshotList(from.replica).demotion(roles).orElse(null);
     if (roles != null && demoted != null && demoted.job().equals(to.id)) {
       roles.reinstate(demoted); // the copy is no longer in use
     }
@@ -117,11 +118,11 @@ public record ReplicationJob(
 
   public String nextRoundName() throws IOException {
     return unusedName(
-        JobHistory.prefix(to.id), new SnapshotList(from.replica), new SnapshotList(to.replica));
+        SnapshotList.prefix(to.id), new SnapshotList(from.replica), new SnapshotList(to.replica));
   }
 
   public boolean isOwnRound(String snapshot) {
-    return SnapshotNames.isTimed(JobHistory.prefix(to.id), snapshot);
+    return SnapshotNames.isTimed(SnapshotList.prefix(to.id), snapshot);
   }
 
   /** Whether the source holds a round as its base, which is the last step of sending it. */
@@ -166,7 +167,7 @@ public record ReplicationJob(
             .findFirst()
             .orElse(null);
     if (base == null) {
-      base = from.replica.snapshot(unusedName(JobHistory.prefix(to.id), own, own), false);
+      base = from.replica.snapshot(unusedName(SnapshotList.prefix(to.id), own, own), false);
     }
     if (!held.equals(List.of(base))) {
       JobNote.Job job = new JobNote.Job(to.id, JobSettings.initial(List.of(), true));
@@ -193,16 +194,16 @@ public record ReplicationJob(
   public boolean demoteSource() throws IOException {
     SnapshotList source = new SnapshotList(from.replica);
     List<Point> rounds = source.heldBy(CopyHolds.SOURCE + to.id);
-    SideRoles roles = SideRoles.of(from.replica).orElse(null);
+    SideRoles roles = SnapshotList.roles(from.replica).orElse(null);
     if (roles == null || rounds.isEmpty()) {
       return false;
     }
     roles.demote(rounds.getFirst(), to.id);
     // A snapshot ends the open journals, in which writers could go on without the masters.
-    String name = unusedName(JobHistory.prefix(to.id), source, source);
+    String name = unusedName(SnapshotList.prefix(to.id), source, source);
     from.replica.remove(from.replica.snapshot(name, false));
-    roles
-        .demotion(source)
+    source
+        .demotion(roles)
         .ifPresent(state ->
             notices.accept(
                 state.title()
@@ -245,14 +246,14 @@ public record ReplicationJob(
                 && !base.equals(former)
                 && source.has(base)
                 && (!base.equals(common)
-                    || (history.settings.withSnapshots() && !JobHistory.isRound(base)))
+                    || (history.settings.withSnapshots() && !SnapshotList.isRound(base)))
             ? base
             : null;
 
     Point next =
         taken != null
             ? taken
-            : from.replica.snapshot(unusedName(JobHistory.prefix(to.id), source, copy), current);
+            : from.replica.snapshot(unusedName(SnapshotList.prefix(to.id), source, copy), current);
     Point safety = null;
     Point reserved = null;
     CopyLocks.Result locks = CopyLocks.Result.COMPLETE;
@@ -263,7 +264,7 @@ public record ReplicationJob(
       }
       to.replica.checkTransfer(from.replica, base, next, force);
       if (base == null && force && to.replica.hasContent()) {
-        safety = to.replica.snapshot(unusedName(Restorer.SAFETY_PREFIX, source, copy), true);
+        safety = to.replica.snapshot(unusedName(TreeRestore.SAFETY_PREFIX, source, copy), true);
         notices.accept(
             "Comparing the two sides, which have no snapshot in common; the copy's snapshot "
                 + safety.name()
@@ -340,8 +341,8 @@ public record ReplicationJob(
 
   /** Returns {@code otherwise} for volumes, and for a copy that does not exist yet. */
   private <T> T onDirectories(T otherwise, SiteWork<T> work) throws IOException {
-    return from.replica instanceof DirectoryReplica source
-            && to.replica instanceof DirectoryReplica copy
+    return from.replica instanceof ReplicatedDirectory source
+            && to.replica instanceof ReplicatedDirectory copy
             && Calls.attempt(() -> Site.of(copy), ErrorCode.NOT_FOUND)
         ? work.run(Site.of(source), Site.of(copy))
         : otherwise;
@@ -377,7 +378,7 @@ public record ReplicationJob(
 
   /** Whether the source has lost the last round, as after a recovery from a backup. */
   private boolean isAhead(SnapshotList copy, SnapshotList source) {
-    List<Point> rounds = copy.named(JobHistory.prefix(to.id));
+    List<Point> rounds = copy.named(SnapshotList.prefix(to.id));
     return !rounds.isEmpty() && !source.has(rounds.getLast());
   }
 
@@ -401,7 +402,8 @@ public record ReplicationJob(
         transfer(copy, common, false, point, force);
         return point;
       }
-      for (Point safety : common == null ? copy.named(Restorer.SAFETY_PREFIX) : List.<Point>of()) {
+      for (Point safety :
+          common == null ? copy.named(TreeRestore.SAFETY_PREFIX) : List.<Point>of()) {
         if (interrupted.getAsLong() == transferId(safety, point)) {
           transfer(copy, safety, true, point, force);
           return point;
@@ -425,7 +427,7 @@ public record ReplicationJob(
         JobSettings.MAX_SNAPSHOTS
             - settings.maxRounds()
             - copy.points.size()
-            + copy.named(JobHistory.prefix(to.id)).size();
+            + copy.named(SnapshotList.prefix(to.id)).size();
     List<Point> since =
         source.subList(
             source.stream().map(Point::guid).toList().indexOf(base == null ? 0 : base.guid()) + 1,
@@ -475,7 +477,7 @@ public record ReplicationJob(
   private void send(@Nullable Point base, boolean compare, Point snapshot, boolean force)
       throws IOException {
     try (Replica.Receiver receiver = receive(from.replica.header(base, snapshot), force)) {
-      ChangeSink sink = receiver.observed(progress);
+      ChangeSink sink = new ObservedSink(receiver, progress);
       try {
         var _ =
             Promotion.requireHandedBack(
@@ -501,8 +503,8 @@ public record ReplicationJob(
   private Replica.Receiver receive(Change.Header header, boolean force) throws IOException {
     try {
       if (!(header.base().isEmpty()
-          && from.replica instanceof DirectoryReplica source
-          && to.replica instanceof DirectoryReplica copy)) {
+          && from.replica instanceof ReplicatedDirectory source
+          && to.replica instanceof ReplicatedDirectory copy)) {
         return to.replica.receive(header, force);
       }
       NewDirectories parents =

@@ -6,17 +6,13 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ReplicaState;
-import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.TreeCommand;
-import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
 import java.io.IOException;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * Reads and changes the role that the masters record for a directory or a volume.
@@ -38,20 +34,6 @@ public record SideRoles(AshlarFileSystem fs, long directory, String volume) {
 
   public static SideRoles of(AshlarFileSystem fs, long directory) {
     return new SideRoles(fs, directory, "");
-  }
-
-  /** Empty for a replica outside a cluster, or one that does not exist. */
-  static Optional<SideRoles> of(Replica replica) throws AshlarException {
-    return Calls.orElse(
-        () ->
-            switch (replica) {
-              case DirectoryReplica tree ->
-                  Optional.of(of(tree.fs(), tree.fs().resolve(tree.path()).attr().inode()));
-              case OfVolume log -> Optional.of(log.roles());
-              default -> Optional.<SideRoles>empty();
-            },
-        Optional.<SideRoles>empty(),
-        ErrorCode.NOT_FOUND);
   }
 
   /** Its own states, and those of the directories that contain it. */
@@ -85,14 +67,6 @@ public record SideRoles(AshlarFileSystem fs, long directory, String volume) {
     }
   }
 
-  /** Its state if it is demoted, unlike a directory that contains it. */
-  Optional<ReplicaState> demotion(SnapshotList snapshots) throws AshlarException {
-    return states().stream()
-        .filter(state -> state.role() == Role.DEMOTED && state.volume().equals(volume))
-        .filter(state -> !snapshots.heldBy(CopyHolds.SOURCE + state.job()).isEmpty())
-        .findFirst();
-  }
-
   void demote(Replica.Point round, String job) throws AshlarException {
     submit(new TreeCommand.Demote(directory, entry(round.name()), job));
   }
@@ -107,5 +81,14 @@ public record SideRoles(AshlarFileSystem fs, long directory, String volume) {
 
   private void submit(TreeCommand command) throws AshlarException {
     var _ = fs.internal().commandChannel().submit(command, MasterReply.Done.class);
+  }
+
+  /** For a promotion that has got its lock: a faster one may have let clients write meanwhile. */
+  public void requireNotPromoted() throws AshlarException {
+    if (states().stream().noneMatch(state -> state.role().isReadOnly())) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          "Another command has promoted it meanwhile; repeat this one to finish the rest");
+    }
   }
 }

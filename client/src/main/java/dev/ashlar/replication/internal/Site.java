@@ -13,7 +13,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.Credentials;
-import dev.ashlar.replication.DirectoryReplica;
+import dev.ashlar.replication.ReplicatedDirectory;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -38,7 +38,7 @@ record Site(
     this(fs, world, path, top, new ConcurrentHashMap<>());
   }
 
-  static Site of(DirectoryReplica side) throws AshlarException {
+  static Site of(ReplicatedDirectory side) throws AshlarException {
     return new Site(
         side.fs(), side.world(), side.path(), side.fs().resolve(side.path()).attr().inode());
   }

@@ -4,10 +4,13 @@ import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.CopyHolds;
+import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replica.Point;
+import dev.ashlar.replication.ReplicatedDirectory;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -25,6 +28,8 @@ import org.jspecify.annotations.Nullable;
  * ReplicationJob}.
  */
 final class SnapshotList {
+  private static final String ROUND_PREFIX = "replica-";
+
   final List<Point> points;
   private final Replica replica;
   private final Replica.Protector protector;
@@ -81,7 +86,7 @@ final class SnapshotList {
   /** Whether only the settings of the job that writes to this side keep a snapshot. */
   boolean belongsToJob(Point point) {
     return !isLocked(point)
-        && (JobHistory.isRound(point) || heldBy(CopyHolds.HISTORY).contains(point))
+        && (isRound(point) || heldBy(CopyHolds.HISTORY).contains(point))
         && holds(point).stream()
             .allMatch(hold ->
                 Set.of(CopyHolds.COPY, CopyHolds.SITE, CopyHolds.HISTORY).contains(hold.holder()));
@@ -140,5 +145,39 @@ final class SnapshotList {
       }
     }
     return removed;
+  }
+
+  /** The roles of a side. Empty for a replica outside a cluster, or one that does not exist. */
+  static Optional<SideRoles> roles(Replica replica) throws AshlarException {
+    return Calls.orElse(
+        () ->
+            switch (replica) {
+              case ReplicatedDirectory tree ->
+                  Optional.of(
+                      SideRoles.of(tree.fs(), tree.fs().resolve(tree.path()).attr().inode()));
+              case SideRoles.OfVolume log -> Optional.of(log.roles());
+              default -> Optional.<SideRoles>empty();
+            },
+        Optional.<SideRoles>empty(),
+        ErrorCode.NOT_FOUND);
+  }
+
+  /** The state of this side if it is demoted, unlike a directory that contains it. */
+  Optional<ReplicaState> demotion(SideRoles roles) throws AshlarException {
+    return roles.states().stream()
+        .filter(state ->
+            state.role() == ReplicaState.Role.DEMOTED && state.volume().equals(roles.volume()))
+        .filter(state -> !heldBy(CopyHolds.SOURCE + state.job()).isEmpty())
+        .findFirst();
+  }
+
+  /** Whether a snapshot is a round of any job. */
+  static boolean isRound(Point point) {
+    return point.name().startsWith(ROUND_PREFIX) && SnapshotNames.isGenerated(point.name());
+  }
+
+  /** Starts the names of the rounds of a job. */
+  static String prefix(String id) {
+    return ROUND_PREFIX + id + "-";
   }
 }

@@ -6,7 +6,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.security.Credentials;
-import dev.ashlar.replication.Trees;
+import dev.ashlar.replication.TreeDeleter;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -17,7 +17,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Deletes a tree in one step by giving it a hidden name, and then empties it. */
-record DeletedTrees(AshlarFileSystem fs, Trees trees) {
+record DeletedTrees(AshlarFileSystem fs, TreeDeleter trees) {
   private static final Logger LOG = LoggerFactory.getLogger(DeletedTrees.class);
   private static final String PREFIX = ".ashlar-deleted-";
   private static final Pattern NAME =

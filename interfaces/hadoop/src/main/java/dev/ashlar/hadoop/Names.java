@@ -13,7 +13,7 @@ import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.replication.Trees;
+import dev.ashlar.replication.TreeDeleter;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.util.ArrayDeque;
@@ -46,7 +46,7 @@ final class Names {
   Names(AshlarFileSystem fs, Map<Integer, String> owners) {
     this.fs = fs;
     this.owners = owners;
-    deleted = new DeletedTrees(fs, new Trees(fs, RealWorld.INSTANCE));
+    deleted = new DeletedTrees(fs, new TreeDeleter(fs, RealWorld.INSTANCE));
     volumes = new VolumeGuard(fs);
   }
 

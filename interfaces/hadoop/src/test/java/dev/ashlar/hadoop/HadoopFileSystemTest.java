@@ -16,7 +16,7 @@ import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.security.Credentials;
-import dev.ashlar.replication.Trees;
+import dev.ashlar.replication.TreeDeleter;
 import dev.ashlar.testing.ProcessCluster;
 import java.io.IOException;
 import java.io.InputStream;
@@ -299,7 +299,7 @@ class HadoopFileSystemTest {
     assertTrue(fs.rename(tree, new Path(dir, "moved")));
     Path file = write("tree/f", "new");
 
-    var deleted = new DeletedTrees(cluster, new Trees(cluster, RealWorld.INSTANCE));
+    var deleted = new DeletedTrees(cluster, new TreeDeleter(cluster, RealWorld.INSTANCE));
     assertThrows(IOException.class, () -> deleted.delete(began));
     assertEquals("new", read(file));
   }

@@ -3,11 +3,11 @@ package dev.ashlar.maintenance.site;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;
-import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.replication.internal.JobEnd;
 import dev.ashlar.volume.catalog.VolumeRef;
 import java.io.IOException;
@@ -76,7 +76,7 @@ final class RemovedVolumes {
 
   /** Removes what a job that was killed in {@link #expire} has left of a copy. */
   private static void removeLastRound(SiteAccess site, Member member) throws AshlarException {
-    for (String snapshot : List.of(member.round(), TreeReceiver.MARKER)) {
+    for (String snapshot : List.of(member.round(), ReceiveMarker.NAME)) {
       var _ =
           site.fs
               .guard()

@@ -4,13 +4,13 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;
 import dev.ashlar.replication.Replica;
-import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.replication.internal.Promotion;
 import dev.ashlar.volume.catalog.VolumeRef;
 import java.io.IOException;
@@ -92,7 +92,7 @@ public final class SitePromotion {
     if (SiteAccess.isVolume(member.name())) {
       var _ =
           Calls.attempt(
-              () -> site.volumes.remove(new VolumeRef(member.name(), TreeReceiver.MARKER)),
+              () -> site.volumes.remove(new VolumeRef(member.name(), ReceiveMarker.NAME)),
               ErrorCode.NOT_FOUND);
     }
     return replica.snapshots().stream().anyMatch(point -> point.name().equals(member.round()));

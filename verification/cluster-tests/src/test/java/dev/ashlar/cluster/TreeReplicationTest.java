@@ -17,6 +17,7 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Change;
@@ -27,7 +28,6 @@ import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.SnapshotDiff;
 import dev.ashlar.replication.StreamReader;
 import dev.ashlar.replication.StreamWriter;
-import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.testing.Seed;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -213,7 +213,7 @@ class TreeReplicationTest {
     Restorer.restore(
         fs,
         RealWorld.INSTANCE,
-        fs.snapshots().get(directory, TreeReceiver.MARKER),
+        fs.snapshots().get(directory, ReceiveMarker.NAME),
         List.of(),
         _ -> {});
     job.end();

@@ -6,8 +6,8 @@ import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 
@@ -23,7 +23,7 @@ public final class CopyMarker implements AutoCloseable {
   public CopyMarker(Catalog catalog, VolumeRef volume) throws AshlarException {
     this.catalog = catalog;
     long directory = catalog.directory();
-    String name = new VolumeRef(volume.volume(), TreeReceiver.MARKER).toString();
+    String name = new VolumeRef(volume.volume(), ReceiveMarker.NAME).toString();
     var _ = Calls.attempt(() -> catalog.fs.unlink(directory, name), ErrorCode.NOT_FOUND);
     file = new MasterReply.Entry(name, catalog.fs.mknod(directory, name, Catalog.FILE_MODE, ""));
     handle = catalog.fs.open(file.attr().inode(), OpenMode.WRITE);

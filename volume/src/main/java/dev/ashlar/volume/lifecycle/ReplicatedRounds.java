@@ -10,7 +10,7 @@ import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.Restorer;
+import dev.ashlar.replication.TreeRestore;
 import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
@@ -39,7 +39,7 @@ record ReplicatedRounds(Catalog catalog, VolumeRef volume) {
       if (name.startsWith("replica-") && SnapshotNames.isGenerated(name)) {
         rounds.add(snapshot);
       } else {
-        onlyGenerated &= SnapshotNames.isTimed(Restorer.SAFETY_PREFIX, name);
+        onlyGenerated &= SnapshotNames.isTimed(TreeRestore.SAFETY_PREFIX, name);
       }
     }
     if ((withSnapshots || onlyGenerated) && release(holders)) {

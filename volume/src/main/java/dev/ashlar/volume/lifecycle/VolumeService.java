@@ -13,7 +13,7 @@ import dev.ashlar.protocol.internal.names.OutgrownPolicies;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.Restorer;
+import dev.ashlar.replication.TreeRestore;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.attachment.Attacher;
 import dev.ashlar.volume.catalog.Catalog;
@@ -522,7 +522,7 @@ public final class VolumeService {
     VolumeRef safety =
         new VolumeRef(
             snapshot.volume(),
-            SnapshotNames.unused(Restorer.SAFETY_PREFIX, catalog.world.wallMs(), taken));
+            SnapshotNames.unused(TreeRestore.SAFETY_PREFIX, catalog.world.wallMs(), taken));
     return new Rollback(catalog, leases, renamer)
         .run(
             snapshot,

@@ -1,11 +1,11 @@
 package dev.ashlar.volume.replica;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.replication.Replica.Point;
-import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import java.util.ArrayList;
@@ -37,7 +37,7 @@ record SnapshotPoints(Catalog catalog, VolumeRef name) {
     List<Point> points = new ArrayList<>();
     for (MasterReply.Entry entry : entries) {
       String snapshot = entry.name().substring(entry.name().indexOf('@') + 1);
-      if (!snapshot.equals(TreeReceiver.MARKER)) {
+      if (!snapshot.equals(ReceiveMarker.NAME)) {
         points.add(point(snapshot, entry.attr(), cluster));
       }
     }

@@ -4,18 +4,19 @@ import dev.ashlar.client.Guard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.replication.Change;
 import dev.ashlar.replication.Replica;
-import dev.ashlar.replication.Restorer;
-import dev.ashlar.replication.TreeReceiver;
+import dev.ashlar.replication.TreeRestore;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.attachment.Attacher;
 import dev.ashlar.volume.attachment.SharedLog;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.UnfinishedLog;
 import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.replication.TreeRestore;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.inspection.VolumeDiff;
 import dev.ashlar.volume.lease.LeaseAcquirer;
@@ -76,7 +77,7 @@ final class VolumeReceiver implements Replica.Receiver {
     attacher = volumes.attacher();
     catalog = attacher.catalog();
     points = new SnapshotPoints(catalog, name);
-    marker = points.at(TreeReceiver.MARKER);
+    marker = points.at(ReceiveMarker.NAME);
   }
 
   static VolumeReceiver begin(
@@ -98,7 +99,7 @@ final class VolumeReceiver implements Replica.Receiver {
 
   /** The position at which an interrupted transfer can resume. */
   static Optional<Position> position(SnapshotPoints points) throws AshlarException {
-    Optional<Attr> marker = points.catalog().find(points.at(TreeReceiver.MARKER));
+    Optional<Attr> marker = points.catalog().find(points.at(ReceiveMarker.NAME));
     return (marker.isEmpty()
             ? Optional.<String>empty()
             : points.catalog().attribute(marker.get().inode(), POSITION))
@@ -195,7 +196,7 @@ final class VolumeReceiver implements Replica.Receiver {
     Optional<Replica.Point> newest =
         snapshots.stream()
             .reduce((_, later) -> later)
-            .filter(point -> SnapshotNames.isTimed(Restorer.SAFETY_PREFIX, point.name()));
+            .filter(point -> SnapshotNames.isTimed(TreeRestore.SAFETY_PREFIX, point.name()));
     if (newest.isPresent()
         && (force || position(points).isPresent())
         && equalsVolume(points.at(newest.get().name()))) {
@@ -214,7 +215,7 @@ final class VolumeReceiver implements Replica.Receiver {
     VolumeRef safety =
         points.at(
             SnapshotNames.unused(
-                Restorer.SAFETY_PREFIX,
+                TreeRestore.SAFETY_PREFIX,
                 catalog.world.wallMs(),
                 snapshots.stream().map(Replica.Point::name).toList()));
     Attr file =

@@ -4,6 +4,7 @@ import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply;
@@ -13,7 +14,6 @@ import dev.ashlar.replication.OrderedTasks;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replica.Point;
 import dev.ashlar.replication.internal.DifferenceFilter;
-import dev.ashlar.replication.internal.Promotion;
 import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
@@ -62,7 +62,7 @@ public final class VolumeReplica implements Replica, SideRoles.OfVolume {
   @Override
   public void revert(String snapshot, Calls.Action<IOException> then) throws IOException {
     try (CopyMarker marker = new CopyMarker(catalog, name)) {
-      Promotion.requireNotPromoted(roles());
+      roles().requireNotPromoted();
       boolean differs;
       try (VolumeDiff diff = volumes.diff(at(snapshot), name)) {
         differs = !diff.isEmpty();
