@@ -17,6 +17,7 @@
     <module>common/pki</module>
     <module>client</module>
     <module>volume</module>
+    <module>replication</module>
     <module>cli</module>
     <module>common/lmdb</module>
     <module>metadata-master</module>
@@ -72,6 +73,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>chunk-server</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>replication</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>cli</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>block</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>mount</artifactId><version>${project.version}</version></dependency>

@@ -8,6 +8,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>chunk-server</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>launcher</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>replication</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>s3</artifactId></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId></dependency>
     <dependency><groupId>org.openjdk.jmh</groupId><artifactId>jmh-core</artifactId></dependency>

@@ -9,6 +9,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>cli</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>replication</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>monitor</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>pki</artifactId></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId></dependency>

@@ -10,6 +10,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>cli</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>replication</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>block</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>mount</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>s3</artifactId></dependency>

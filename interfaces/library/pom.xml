@@ -5,6 +5,9 @@
   <packaging>pom</packaging>
   <dependencies>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>replication</artifactId><exclusions>
+      <exclusion><groupId>dev.ashlar</groupId><artifactId>volume</artifactId></exclusion>
+    </exclusions></dependency>
   </dependencies>
   <build><plugins>
     <!-- The client as one jar, which works beside any other Netty. -->
@@ -16,6 +19,8 @@
           <exclude>META-INF/services/reactor.*</exclude><exclude>META-INF/maven/**</exclude>
           <exclude>META-INF/MANIFEST.MF</exclude><exclude>META-INF/INDEX.LIST</exclude><exclude>META-INF/io.netty.*</exclude>
           <exclude>META-INF/native-image/**</exclude><exclude>META-INF/versions/**</exclude><exclude>module-info.class</exclude>
+          <!-- The jobs between sites need the volume module. -->
+          <exclude>dev/ashlar/replication/site/**</exclude>
         </excludes></filter></filters>
         <transformers>
           <transformer implementation="org.apache.maven.plugins.shade.resource.ManifestResourceTransformer">

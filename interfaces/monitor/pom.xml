@@ -9,6 +9,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>cli</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>replication</artifactId></dependency>
     <dependency><groupId>io.prometheus</groupId><artifactId>prometheus-metrics-core</artifactId></dependency>
     <dependency><groupId>io.prometheus</groupId><artifactId>prometheus-metrics-exposition-textformats</artifactId></dependency>
     <dependency><groupId>io.prometheus</groupId><artifactId>prometheus-metrics-instrumentation-jvm</artifactId></dependency>

@@ -1,12 +1,12 @@
 package dev.ashlar.bench;
-import dev.ashlar.replication.ObservedSink;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.transfer.ChangeSink;
+import dev.ashlar.client.transfer.ObservedSink;
+import dev.ashlar.client.transfer.Replica;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.ChangeSink;
 import dev.ashlar.replication.DirectoryReplica;
-import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.StreamWriter;
 import java.io.IOException;
 import java.io.OutputStream;

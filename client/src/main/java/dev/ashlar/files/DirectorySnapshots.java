@@ -1,6 +1,9 @@
 package dev.ashlar.files;
 
 import dev.ashlar.client.Paths;
+import dev.ashlar.client.diff.PathDifferences;
+import dev.ashlar.client.recall.DirectoryRecall;
+import dev.ashlar.client.transfer.TreeRestore;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
@@ -8,9 +11,6 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.PathDifferences;
-import dev.ashlar.replication.TreeRestore;
-import dev.ashlar.replication.internal.DirectoryRecall;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -2,10 +2,10 @@ package dev.ashlar.files;
 
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.client.internal.session.DirectoryCursor;
+import dev.ashlar.client.tree.Subtrees;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.replication.internal.Subtrees;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayDeque;

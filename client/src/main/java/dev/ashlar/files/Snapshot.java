@@ -1,8 +1,8 @@
 package dev.ashlar.files;
 
+import dev.ashlar.client.tree.Subtrees;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.internal.Subtrees;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 

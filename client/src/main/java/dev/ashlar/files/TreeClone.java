@@ -5,12 +5,12 @@ import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
 
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.client.internal.session.DirectoryCursor;
+import dev.ashlar.client.tree.OrderedTasks;
+import dev.ashlar.client.tree.Subtrees;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.replication.OrderedTasks;
-import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,6 +1,7 @@
 package dev.ashlar.maintenance;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.recall.DirectoryRecall;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
@@ -12,7 +13,6 @@ import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeCommand.CreateSnapshot;
 import dev.ashlar.protocol.message.TreeReply.Protection;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
-import dev.ashlar.replication.internal.DirectoryRecall;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.lease.Recall;
 import dev.ashlar.volume.lifecycle.VolumeService;

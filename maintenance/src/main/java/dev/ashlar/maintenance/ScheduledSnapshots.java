@@ -2,6 +2,7 @@ package dev.ashlar.maintenance;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Guard;
+import dev.ashlar.client.recall.DirectoryRecall;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -17,7 +18,6 @@ import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.ScheduleDetails;
-import dev.ashlar.replication.internal.DirectoryRecall;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.time.Duration;

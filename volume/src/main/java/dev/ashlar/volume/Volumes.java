@@ -1,17 +1,10 @@
 package dev.ashlar.volume;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.transfer.Replica;
 import dev.ashlar.protocol.World;
-import dev.ashlar.replication.Replica;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import dev.ashlar.volume.replica.VolumeReplica;
-import dev.ashlar.replication.TreeRestore;
-import dev.ashlar.volume.engine.BlockDevice;
-import dev.ashlar.volume.engine.Salvage;
-import dev.ashlar.volume.engine.Volume;
-import dev.ashlar.volume.engine.VolumeConfig;
-import dev.ashlar.volume.files.LostExtents;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.function.Consumer;
 

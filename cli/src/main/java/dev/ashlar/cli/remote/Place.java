@@ -1,10 +1,10 @@
 package dev.ashlar.cli.remote;
 
 import dev.ashlar.client.Paths;
+import dev.ashlar.client.tree.Subtrees;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
-import dev.ashlar.replication.internal.Subtrees;
 import org.jspecify.annotations.Nullable;
 
 /**

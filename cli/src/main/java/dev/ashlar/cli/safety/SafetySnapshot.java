@@ -5,12 +5,12 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Snapshots;
+import dev.ashlar.client.tree.Subtrees;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.internal.Subtrees;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,5 +1,4 @@
 package dev.ashlar.cli.snapshot;
-import dev.ashlar.replication.ObservedSink;
 
 import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.Invocation;
@@ -7,8 +6,9 @@ import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.output.StandardOutput;
 import dev.ashlar.cli.remote.SnapshotOperand;
-import dev.ashlar.replication.ChangeSink;
-import dev.ashlar.replication.Replica;
+import dev.ashlar.client.transfer.ChangeSink;
+import dev.ashlar.client.transfer.ObservedSink;
+import dev.ashlar.client.transfer.Replica;
 import dev.ashlar.replication.StreamReader;
 import dev.ashlar.replication.StreamWriter;
 import java.io.IOException;

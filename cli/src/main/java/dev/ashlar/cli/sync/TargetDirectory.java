@@ -1,7 +1,7 @@
 package dev.ashlar.cli.sync;
 
 import dev.ashlar.cli.walk.TreeWalk.Node;
-import dev.ashlar.replication.internal.Subtrees;
+import dev.ashlar.client.tree.Subtrees;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;

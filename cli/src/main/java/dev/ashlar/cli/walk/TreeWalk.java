@@ -1,10 +1,10 @@
 package dev.ashlar.cli.walk;
 
 import dev.ashlar.client.Paths;
+import dev.ashlar.client.tree.Subtrees;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayDeque;

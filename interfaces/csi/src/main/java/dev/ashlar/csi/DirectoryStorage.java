@@ -3,6 +3,7 @@ package dev.ashlar.csi;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.tree.QuotaLimits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
@@ -12,7 +13,6 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Trees;
-import dev.ashlar.replication.internal.QuotaLimits;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Map;

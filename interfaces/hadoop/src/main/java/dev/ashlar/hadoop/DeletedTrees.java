@@ -1,12 +1,12 @@
 package dev.ashlar.hadoop;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.tree.TreeDeleter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.security.Credentials;
-import dev.ashlar.replication.TreeDeleter;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

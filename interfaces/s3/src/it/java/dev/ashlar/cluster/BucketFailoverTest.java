@@ -6,13 +6,13 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.transfer.Change;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.Change;
-import dev.ashlar.replication.internal.JobSettings;
-import dev.ashlar.replication.internal.Promotion;
-import dev.ashlar.replication.internal.ReplicationJob;
+import dev.ashlar.replication.job.JobSettings;
+import dev.ashlar.replication.job.Promotion;
+import dev.ashlar.replication.job.ReplicationJob;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

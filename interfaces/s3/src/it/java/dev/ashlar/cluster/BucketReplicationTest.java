@@ -4,14 +4,14 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.client.transfer.Change;
+import dev.ashlar.client.tree.TreeLock;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.Change;
-import dev.ashlar.replication.internal.TreeLock;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

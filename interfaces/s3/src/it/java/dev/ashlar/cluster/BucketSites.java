@@ -3,14 +3,14 @@ package dev.ashlar.cluster;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.ashlar.client.ObjectVersions;
+import dev.ashlar.client.transfer.Change;
+import dev.ashlar.client.tree.Subtrees;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.replication.Change;
 import dev.ashlar.replication.DirectoryReplica;
-import dev.ashlar.replication.internal.JobSettings;
-import dev.ashlar.replication.internal.ReplicationJob;
-import dev.ashlar.replication.internal.Subtrees;
+import dev.ashlar.replication.job.JobSettings;
+import dev.ashlar.replication.job.ReplicationJob;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

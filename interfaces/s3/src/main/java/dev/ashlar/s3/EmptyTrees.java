@@ -1,13 +1,13 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.tree.QuotaLimits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectRequest;
-import dev.ashlar.replication.internal.QuotaLimits;
 import java.io.IOException;
 
 /** Removes trees of directories without objects, which listings do not show. */

@@ -1,5 +1,6 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.client.transfer.SideRoles;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -8,7 +9,6 @@ import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectLock.Mode;
 import dev.ashlar.protocol.message.ObjectReply;
-import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;

@@ -4,11 +4,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.maintenance.site.SiteAccess;
-import dev.ashlar.maintenance.site.SiteReplication;
+import dev.ashlar.client.transfer.Change;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.replication.Change;
+import dev.ashlar.replication.site.SiteAccess;
+import dev.ashlar.replication.site.SiteReplication;
 import dev.ashlar.torture.Await;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.catalog.VolumeRef;

@@ -7,11 +7,11 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.transfer.Replica;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replicator;
 import dev.ashlar.replication.StreamReader;
 import dev.ashlar.replication.StreamWriter;

@@ -159,6 +159,7 @@ class ManualUsageTest {
             "interfaces",
             "launcher",
             "maintenance",
+            "replication",
             "metadata-master")) {
       try (Stream<Path> files = Files.walk(SourceTree.ROOT.resolve(module))) {
         for (Path file :

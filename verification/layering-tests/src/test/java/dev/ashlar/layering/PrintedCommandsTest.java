@@ -23,6 +23,7 @@ class PrintedCommandsTest {
           "interfaces",
           "launcher",
           "maintenance",
+          "replication",
           "metadata-master");
   private static final Pattern JOINT = Pattern.compile("\"\\s*\\+\\s*\"");
 

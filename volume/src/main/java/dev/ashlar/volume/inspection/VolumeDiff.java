@@ -2,14 +2,14 @@ package dev.ashlar.volume.inspection;
 
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
+import dev.ashlar.client.diff.ChangedRanges;
+import dev.ashlar.client.transfer.Change;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.replication.Change;
-import dev.ashlar.replication.ChangedRanges;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.MapComparison;

@@ -3,10 +3,10 @@ package dev.ashlar.volume.keeper;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.diff.ChangedRanges;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.replication.ChangedRanges;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.files.BaseNotice;

@@ -1,9 +1,9 @@
 package dev.ashlar.volume.lease;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.recall.RecallRequests;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
-import dev.ashlar.replication.internal.RecallRequests;
 import java.util.regex.Pattern;
 
 /**

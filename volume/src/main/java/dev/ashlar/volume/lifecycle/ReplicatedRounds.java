@@ -1,5 +1,7 @@
 package dev.ashlar.volume.lifecycle;
 
+import dev.ashlar.client.transfer.SideRoles;
+import dev.ashlar.client.transfer.TreeRestore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -10,8 +12,6 @@ import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.TreeRestore;
-import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import java.util.ArrayList;

@@ -2,6 +2,7 @@ package dev.ashlar.volume.lifecycle;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Snapshots;
+import dev.ashlar.client.transfer.TreeRestore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
@@ -13,7 +14,6 @@ import dev.ashlar.protocol.internal.names.OutgrownPolicies;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.TreeRestore;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.attachment.Attacher;
 import dev.ashlar.volume.catalog.Catalog;

@@ -1,11 +1,11 @@
 package dev.ashlar.volume.replica;
-import dev.ashlar.protocol.internal.names.ReceiveMarker;
 
+import dev.ashlar.client.transfer.Replica.Point;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.replication.Replica.Point;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import java.util.ArrayList;

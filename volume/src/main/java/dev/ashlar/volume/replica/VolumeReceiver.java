@@ -1,22 +1,21 @@
 package dev.ashlar.volume.replica;
 
 import dev.ashlar.client.Guard;
+import dev.ashlar.client.transfer.Change;
+import dev.ashlar.client.transfer.Replica;
+import dev.ashlar.client.transfer.TreeRestore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.replication.Change;
-import dev.ashlar.replication.Replica;
-import dev.ashlar.replication.TreeRestore;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.attachment.Attacher;
 import dev.ashlar.volume.attachment.SharedLog;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.UnfinishedLog;
 import dev.ashlar.volume.catalog.VolumeRef;
-import dev.ashlar.replication.TreeRestore;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.inspection.VolumeDiff;
 import dev.ashlar.volume.lease.LeaseAcquirer;

@@ -1,20 +1,19 @@
 package dev.ashlar.volume.replica;
 
 import dev.ashlar.client.Snapshots;
+import dev.ashlar.client.transfer.Change;
+import dev.ashlar.client.transfer.ChangeSink;
+import dev.ashlar.client.transfer.DifferenceFilter;
+import dev.ashlar.client.transfer.Replica;
+import dev.ashlar.client.transfer.Replica.Point;
+import dev.ashlar.client.transfer.SideRoles;
+import dev.ashlar.client.tree.OrderedTasks;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.Change;
-import dev.ashlar.replication.ChangeSink;
-import dev.ashlar.replication.OrderedTasks;
-import dev.ashlar.replication.Replica;
-import dev.ashlar.replication.Replica.Point;
-import dev.ashlar.replication.internal.DifferenceFilter;
-import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.MapComparison;
