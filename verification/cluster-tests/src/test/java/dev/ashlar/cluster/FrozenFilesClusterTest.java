@@ -16,10 +16,12 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.volume.files.FrozenFiles;
 import dev.ashlar.volume.files.FrozenFiles.Source;
+import dev.ashlar.volume.files.Inode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -112,7 +114,12 @@ class FrozenFilesClusterTest {
       fs.unlink(volumes, "vm");
       fs.snapshots().create(Attr.ROOT, "s");
       long stub = FixtureFiles.put(fs, "stub", STUB, "").inode();
-      new FrozenFiles(fs).replace(frozen.inode(), frozen.version(), stub, XATTR, VALUE);
+      new FrozenFiles(fs)
+          .replace(
+              new ExtentRequest.Pin(frozen.inode(), frozen.version()),
+              new Inode(stub),
+              XATTR,
+              VALUE);
       cluster.run(replicate).mustSucceed();
       FixtureFiles.expect(fs, "copy/vm@a", STUB);
       FixtureFiles.expect(fs, ".snapshots/s/.volumes/vm@a", CONTENT);
@@ -195,9 +202,19 @@ class FrozenFilesClusterTest {
         long stub = FixtureFiles.put(admin, "stub", STUB, "").inode();
         for (AshlarFileSystem other : List.of(guest, admin)) {
           denied(() ->
-              new FrozenFiles(other).replace(frozen.inode(), frozen.version(), stub, XATTR, VALUE));
+              new FrozenFiles(other)
+                  .replace(
+                      new ExtentRequest.Pin(frozen.inode(), frozen.version()),
+                      new Inode(stub),
+                      XATTR,
+                      VALUE));
         }
-        new FrozenFiles(master).replace(frozen.inode(), frozen.version(), stub, XATTR, VALUE);
+        new FrozenFiles(master)
+            .replace(
+                new ExtentRequest.Pin(frozen.inode(), frozen.version()),
+                new Inode(stub),
+                XATTR,
+                VALUE);
         master.unlink(Attr.ROOT, "stub");
         FixtureFiles.expect(guest, ".volumes/vm@s", STUB);
         assertArrayEquals(VALUE, guest.getxattr(frozen.inode(), XATTR));

@@ -21,6 +21,7 @@ import dev.ashlar.volume.files.BaseNotice;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.lifecycle.KeptVolume;
 import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogBase;
 import java.io.IOException;
 import java.time.Duration;
@@ -99,7 +100,7 @@ class KeptVolumeTest extends StoreFixture {
     overwrite("pending", tags, 0, 100, 2);
     long log = volumes.identity(name("pending"));
     LogHead head = LogHead.read(fs, RealWorld.INSTANCE, log);
-    LogBase released = new LogBase(head.base().store(), 1_000, head.bytes() / BLOCK);
+    LogBase released = new LogBase(head.base().store(), new Epoch(1_000), head.bytes() / BLOCK);
     KeptVolume kept = volumes.kept().remove(name("pending"), log, true);
     new BaseNotice(released, head.base().epoch(), (long) BLOCKS * BLOCK, BaseNotice.Pressure.NONE)
         .write(fs, log);

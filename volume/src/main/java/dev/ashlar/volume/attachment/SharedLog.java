@@ -3,11 +3,11 @@ package dev.ashlar.volume.attachment;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.files.Inode;
 import dev.ashlar.volume.files.LogExtents;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.StoreName;
@@ -89,8 +89,7 @@ public record SharedLog(Catalog catalog, long inode) {
       long from = Math.max(0, to - window);
       LogExtents.forEach(
           catalog.fs,
-          inode,
-          ExtentCommand.LATEST,
+          new Inode(inode),
           from,
           to,
           (extent, chunk) -> end.set(chunk.shared() ? extent.end() : end.get()));

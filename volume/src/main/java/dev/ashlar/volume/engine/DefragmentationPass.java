@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.storage.WriteTuning;
+import dev.ashlar.volume.log.LogPosition;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.function.LongSupplier;
@@ -118,7 +119,7 @@ public final class DefragmentationPass {
       long from = offset;
       long to = from + STRIDE_BYTES;
       offset = to; // a failure skips the range
-      offset = volume.nextFragmented(from, to, sharedLogBytes);
+      offset = volume.nextFragmented(from, to, LogPosition.atByte(sharedLogBytes));
       if (offset < to) {
         return true; // the rewrite must not have to wait
       }
@@ -173,7 +174,9 @@ public final class DefragmentationPass {
       throws AshlarException {
     long before = volume.defragmentedBytes();
     try {
-      offset = volume.defragment(offset, offset + STRIDE_BYTES, startLogBytes, buffer, proceed);
+      offset =
+          volume.defragment(
+              offset, offset + STRIDE_BYTES, LogPosition.atByte(startLogBytes), buffer, proceed);
     } catch (AshlarException e) {
       offset += e.code() == ErrorCode.LEASE_LOST ? 0 : buffer.capacity() >> 20 << 20;
       throw e;

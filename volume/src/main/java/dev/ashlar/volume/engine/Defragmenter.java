@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.volume.engine.VolumeReader.Fragment;
+import dev.ashlar.volume.log.LogPosition;
 import dev.ashlar.volume.log.LogWriter;
 import dev.ashlar.volume.log.SegmentTable;
 import dev.ashlar.volume.map.Extent;
@@ -108,7 +109,7 @@ record Defragmenter(VolumeState state, LongSupplier sharedEnd) {
   long rewrite(
       long from,
       long to,
-      long sortedFrom,
+      LogPosition sortedFrom,
       ByteBuffer buffer,
       LogWriter writer,
       Calls.Call<Boolean, AshlarException> proceed)
@@ -125,11 +126,11 @@ record Defragmenter(VolumeState state, LongSupplier sharedEnd) {
         used += target.capacity();
       }
     }
-    long unsorted = state.locked(() -> unsortedSegment(fragments, sortedFrom));
+    long unsorted = state.locked(() -> unsortedSegment(fragments, sortedFrom.blocks()));
     if (unsorted >= 0) {
       return trySort(unsorted, buffer.duplicate(), writer, proceed)
           ? from
-          : rewrite(from, to, 0, buffer, writer, proceed);
+          : rewrite(from, to, new LogPosition(0), buffer, writer, proceed);
     }
     List<Fragment> sweep =
         fragments.stream().sorted(Comparator.comparingLong(Fragment::logOffset)).toList();
@@ -154,7 +155,7 @@ record Defragmenter(VolumeState state, LongSupplier sharedEnd) {
               state.defragmentedBlocks +=
                   state.relocate(
                       part.volumeOffset() / BLOCK_BYTES,
-                      part.logOffset() / BLOCK_BYTES,
+                      LogPosition.atByte(part.logOffset()),
                       part.target().clear()));
     }
     return next;

@@ -9,6 +9,7 @@ import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.RangeSet;
 import dev.ashlar.volume.log.RangeSet.Range;
 import dev.ashlar.volume.log.SegmentTable;
+import dev.ashlar.volume.map.Extent;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -218,12 +219,10 @@ final class FallbackRecovery {
         break;
       }
       for (Change change : Recovery.changes(step.footer()).reversed()) {
-        for (Range part : rebuilt.within(change.block(), change.block() + change.count())) {
-          long position =
-              change.position() < 0
-                  ? change.position()
-                  : change.position() + part.start() - change.block();
-          history.addFirst(new Change(part.start(), (int) part.length(), position));
+        long end = change.block() + change.extent().count();
+        for (Range part : rebuilt.within(change.block(), end)) {
+          long position = change.extent().skip((int) (part.start() - change.block())).position();
+          history.addFirst(new Change(part.start(), new Extent(position, (int) part.length())));
         }
       }
       step = log.before(Objects.requireNonNull(step.footer()));

@@ -36,10 +36,9 @@ final class Recovery {
   /**
    * Blocks that were written or trimmed.
    *
-   * @param position the position of their data in the log; negative for a trim, as encoded by
-   *     {@link Extent#zeroedAt}
+   * @param extent their data in the log, or their trim as encoded by {@link Extent#zeroedAt}
    */
-  record Change(long block, int count, long position) {}
+  record Change(long block, Extent extent) {}
 
   private Recovery() {}
 
@@ -159,9 +158,10 @@ final class Recovery {
     long position = footer.start();
     for (LogEntry entry : footer.entries()) {
       switch (entry.kind()) {
-        case DATA -> changes.add(new Change(entry.block(), entry.count(), position));
+        case DATA -> changes.add(new Change(entry.block(), new Extent(position, entry.count())));
         case TRIM ->
-            changes.add(new Change(entry.block(), entry.count(), Extent.zeroedAt(position)));
+            changes.add(
+                new Change(entry.block(), new Extent(Extent.zeroedAt(position), entry.count())));
         case MAP_PAGE, MANIFEST -> {}
       }
       position += entry.payloadBlocks();
@@ -172,8 +172,10 @@ final class Recovery {
   static void apply(Iterable<Change> changes, VolumeState state) throws AshlarException {
     for (Change change : changes) {
       // With a store, an unmapped block shows the base's content, so a trim must stay in the map.
-      boolean unmaps = change.position < 0 && !state.tail.base().hasStore();
-      state.map.assign(change.block, change.count, unmaps ? Extent.UNMAPPED : change.position);
+      boolean unmaps = !change.extent.isMapped() && !state.tail.base().hasStore();
+      state.map.assign(
+          change.block,
+          unmaps ? new Extent(Extent.UNMAPPED, change.extent.count()) : change.extent);
     }
   }
 }

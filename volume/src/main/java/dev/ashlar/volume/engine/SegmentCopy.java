@@ -7,6 +7,7 @@ import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogEntry;
+import dev.ashlar.volume.log.LogPosition;
 import dev.ashlar.volume.log.LogTail;
 import dev.ashlar.volume.log.LogWriter;
 import dev.ashlar.volume.log.ReadAheadLog;
@@ -143,11 +144,11 @@ final class SegmentCopy {
     if (entry.kind() == LogEntry.Kind.DATA) {
       return state.relocate(
           entry.block(),
-          position,
+          new LogPosition(position),
           window.slice((int) (position - windowStart) * BLOCK_BYTES, entry.count() * BLOCK_BYTES));
     }
     if (entry.kind() == LogEntry.Kind.MAP_PAGE) {
-      var _ = state.map.relocatePage(entry.level(), entry.block(), position);
+      var _ = state.map.relocatePage(entry.level(), entry.block(), new LogPosition(position));
       state.afterChange();
     }
     return 0;

@@ -10,6 +10,7 @@ import dev.ashlar.volume.log.BaseImage;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.log.LogFile;
+import dev.ashlar.volume.log.LogPosition;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.LogWriter;
 import dev.ashlar.volume.map.BlockMap;
@@ -461,13 +462,12 @@ public final class Volume implements BlockDevice {
    * to}. It finds none while the cluster has too little space for the garbage of a rewrite. Also
    * works on a read-only volume.
    */
-  public long nextFragmented(long from, long to, long sharedLogBytes) throws AshlarException {
+  public long nextFragmented(long from, long to, LogPosition sharedEnd) throws AshlarException {
     boolean ample =
         state.locked(() -> new CleaningPolicy(state, false, 0, Set.of())).hasAmpleSpace();
     return ample
         ? BLOCK_BYTES
-            * new Defragmenter(state, () -> sharedLogBytes / BLOCK_BYTES)
-                .find(from / BLOCK_BYTES, to / BLOCK_BYTES)
+            * new Defragmenter(state, sharedEnd::blocks).find(from / BLOCK_BYTES, to / BLOCK_BYTES)
         : to;
   }
 
@@ -475,14 +475,14 @@ public final class Volume implements BlockDevice {
    * Rewrites as many fragmented MiBs of such a range as fit into the buffer, and returns the offset
    * at which to go on. A full cluster skips the range. For the thread that calls {@link #clean}.
    *
-   * @param startLogBytes the durable length of the log before the first of these calls. A call may
-   *     only sort a segment of that part, and return {@code from}
+   * @param startEnd the durable end of the log before the first of these calls. A call may only
+   *     sort a segment of that part, and return {@code from}
    * @param proceed is asked after each few reads; false abandons all of them
    */
   public long defragment(
       long from,
       long to,
-      long startLogBytes,
+      LogPosition startEnd,
       ByteBuffer buffer,
       Calls.Call<Boolean, AshlarException> proceed)
       throws AshlarException {
@@ -492,12 +492,7 @@ public final class Volume implements BlockDevice {
         : BLOCK_BYTES
             * new Defragmenter(state, path.cleaner::sharedEnd)
                 .rewrite(
-                    from / BLOCK_BYTES,
-                    to / BLOCK_BYTES,
-                    startLogBytes / BLOCK_BYTES,
-                    buffer,
-                    path.writer,
-                    proceed);
+                    from / BLOCK_BYTES, to / BLOCK_BYTES, startEnd, buffer, path.writer, proceed);
   }
 
   /** The durable length of the log. */

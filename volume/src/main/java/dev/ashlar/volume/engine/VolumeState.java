@@ -10,6 +10,7 @@ import dev.ashlar.volume.log.BaseSource;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.log.LogEntry;
+import dev.ashlar.volume.log.LogPosition;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.LogTail;
 import dev.ashlar.volume.log.NumberList;
@@ -213,14 +214,14 @@ final class VolumeState {
    * Appends again those blocks of {@code data} that the map still has at {@code position}, and
    * returns how many.
    */
-  int relocate(long block, long position, ByteBuffer data) throws AshlarException {
+  int relocate(long block, LogPosition position, ByteBuffer data) throws AshlarException {
     int total = data.remaining() / BLOCK_BYTES;
     int copied = 0;
     for (int done = 0; done < total; ) {
       BlockMap.Cursor cursor = map.seek(block + done);
       Extent current = cursor.extent(total - done);
       int count = current.count();
-      if (current.position() == position + done) {
+      if (current.position() == position.blocks() + done) {
         count =
             put(cursor, block + done, count, data.slice(done * BLOCK_BYTES, count * BLOCK_BYTES));
         copied += count;

@@ -7,6 +7,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.ReservedNames;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogBase;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
@@ -23,7 +24,7 @@ import java.util.stream.Stream;
  * @param from the epoch that it replaces
  * @param volumeBytes the size of the volume at the floor of that base
  */
-public record BaseNotice(LogBase base, long from, long volumeBytes, Pressure pressure) {
+public record BaseNotice(LogBase base, Epoch from, long volumeBytes, Pressure pressure) {
   public static final String ATTRIBUTE = ReservedNames.BASE_ATTRIBUTE;
 
   private static final Pattern TEXT = Pattern.compile("([0-9a-f]{1,16} ){5}[012]");
@@ -50,8 +51,8 @@ public record BaseNotice(LogBase base, long from, long volumeBytes, Pressure pre
             .toArray();
     return Optional.of(
         new BaseNotice(
-            new LogBase(numbers[0], numbers[1], numbers[2]),
-            numbers[3],
+            new LogBase(numbers[0], new Epoch(numbers[1]), numbers[2]),
+            new Epoch(numbers[3]),
             numbers[4],
             Pressure.values()[(int) numbers[5]]));
   }
@@ -62,9 +63,9 @@ public record BaseNotice(LogBase base, long from, long volumeBytes, Pressure pre
   }
 
   /** Reads the notice if it describes a state of a log of this length completely. */
-  public static Optional<BaseNotice> readState(AshlarFileSystem fs, long inode, long logBytes)
+  public static Optional<BaseNotice> readState(AshlarFileSystem fs, Inode log, long logBytes)
       throws AshlarException {
-    return read(fs, inode)
+    return read(fs, log.number())
         .filter(notice -> notice.base.hasStore() && notice.volumeBytes > 0)
         .filter(notice -> notice.base.floor() >= 0)
         .filter(notice -> notice.base.floor() <= logBytes / BLOCK_BYTES);
@@ -77,7 +78,13 @@ public record BaseNotice(LogBase base, long from, long volumeBytes, Pressure pre
   @SuppressWarnings("EnumOrdinal")
   public byte[] encode() {
     return "%x %x %x %x %x %x"
-        .formatted(base.store(), base.epoch(), base.floor(), from, volumeBytes, pressure.ordinal())
+        .formatted(
+            base.store(),
+            base.epoch().id(),
+            base.floor(),
+            from.id(),
+            volumeBytes,
+            pressure.ordinal())
         .getBytes(StandardCharsets.US_ASCII);
   }
 
@@ -91,7 +98,7 @@ public record BaseNotice(LogBase base, long from, long volumeBytes, Pressure pre
       return !current.hasData() && base.hasStore() && current.store() != base.store();
     }
     return current.store() == base.store()
-        && current.epoch() == from
+        && current.epoch().equals(from)
         && base.floor() > current.floor()
         && base.floor() <= logBytes / BLOCK_BYTES;
   }

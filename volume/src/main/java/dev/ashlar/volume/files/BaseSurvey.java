@@ -68,9 +68,9 @@ public final class BaseSurvey implements EpochWalk.Visitor {
       return;
     }
     Version first = versions.getFirst();
-    int lane = Version.lane(first.position());
+    int lane = first.start().lane();
     if (blocks <= BLOCKS_PER_READ
-        && lane == Version.lane(versions.getLast().position())
+        && lane == versions.getLast().start().lane()
         && Calls.attempt(() -> read(lane, versions), ErrorCode.DATA_LOST)) {
       progress.accept(blocks * BLOCK_BYTES);
     } else if (blocks == 1) {
@@ -90,7 +90,7 @@ public final class BaseSurvey implements EpochWalk.Visitor {
     long[] offsets = new long[versions.size()];
     ByteBuffer[] targets = new ByteBuffer[versions.size()];
     for (int i = 0, used = 0; i < offsets.length; i++) {
-      offsets[i] = Version.offset(versions.get(i).position());
+      offsets[i] = versions.get(i).start().offset();
       targets[i] = buffer.slice(used, versions.get(i).count() * BLOCK_BYTES);
       used += targets[i].capacity();
     }

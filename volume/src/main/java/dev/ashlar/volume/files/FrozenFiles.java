@@ -6,6 +6,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommandChannel;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.List;
 
@@ -36,15 +37,17 @@ public record FrozenFiles(AshlarFileSystem fs) {
    * Gives a snapshot the content of another file, which the caller then unlinks; see {@link
    * ExtentCommand.ReplaceSnapshot}.
    */
-  public void replace(
-      long inode, long expectedVersion, long sourceInode, String xattr, byte[] value)
+  public void replace(ExtentRequest.Pin snapshot, Inode source, String xattr, byte[] value)
       throws AshlarException {
     var _ =
         fs.internal()
             .commandChannel()
             .submit(
                 new ExtentCommand.ReplaceSnapshot(
-                    inode, expectedVersion, sourceInode, new CommitFiles.Xattr(xattr, value)),
+                    snapshot.inode(),
+                    snapshot.version(),
+                    source.number(),
+                    new CommitFiles.Xattr(xattr, value)),
                 MasterReply.AttrReply.class);
   }
 }

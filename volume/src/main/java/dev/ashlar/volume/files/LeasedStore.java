@@ -3,7 +3,6 @@ package dev.ashlar.volume.files;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.store.StoreFiles;
 import java.nio.ByteBuffer;
@@ -163,8 +162,7 @@ public final class LeasedStore implements StoreFiles, AutoCloseable {
     AtomicLong shared = new AtomicLong();
     LogExtents.forEach(
         fs,
-        inodeOf(lane),
-        ExtentCommand.LATEST,
+        new Inode(inodeOf(lane)),
         offset,
         offset + length,
         (extent, chunk) -> shared.addAndGet(chunk.shared() ? extent.length() : 0));

@@ -3,6 +3,7 @@ package dev.ashlar.volume.files;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import java.util.function.BiConsumer;
@@ -21,12 +22,23 @@ public final class LogExtents {
       long to,
       BiConsumer<ExtentReply.Extent, ExtentReply.Chunk> visitor)
       throws AshlarException {
-    forEach(fs, file.inode(), file.version(), from, Math.min(to, file.size()), visitor);
+    forEach(fs, new Inode(file.inode()), file.version(), from, Math.min(to, file.size()), visitor);
   }
 
+  /** The same for the present version. */
   public static void forEach(
       AshlarFileSystem fs,
-      long inode,
+      Inode file,
+      long from,
+      long to,
+      BiConsumer<ExtentReply.Extent, ExtentReply.Chunk> visitor)
+      throws AshlarException {
+    forEach(fs, file, ExtentCommand.LATEST, from, to, visitor);
+  }
+
+  private static void forEach(
+      AshlarFileSystem fs,
+      Inode file,
       long version,
       long from,
       long end,
@@ -34,7 +46,8 @@ public final class LogExtents {
       throws AshlarException {
     for (long at = from; at < end; ) {
       ExtentReply.Extents page =
-          fs.extents(new ExtentRequest.GetExtents(inode, version, at, end - at, PAGE_EXTENTS, 0));
+          fs.extents(
+              new ExtentRequest.GetExtents(file.number(), version, at, end - at, PAGE_EXTENTS, 0));
       page.extents().forEach(extent -> visitor.accept(extent, page.chunks().get(extent.chunk())));
       at = page.end();
     }

@@ -70,16 +70,19 @@ public final class LossMap {
       if (extent.isMapped() && map.isPunched(extent)) {
         addBlocks(block, block + extent.count());
       } else if (extent.isMapped()) {
-        add(inLog, extent.position() * BLOCK_BYTES, block, block + extent.count());
+        add(
+            inLog,
+            extent.position() * BLOCK_BYTES,
+            new RangeSet.Range(block, block + extent.count()));
       }
       block += extent.count();
     }
   }
 
   /** Adds the losses of some blocks of the volume, which begin at an offset of a file. */
-  private void add(LostExtents file, long fileOffset, long fromBlock, long toBlock) {
-    long offset = fromBlock * BLOCK_BYTES;
-    long length = Math.min(size, toBlock * BLOCK_BYTES) - offset;
+  private void add(LostExtents file, long fileOffset, RangeSet.Range blocks) {
+    long offset = blocks.start() * BLOCK_BYTES;
+    long length = Math.min(size, blocks.end() * BLOCK_BYTES) - offset;
     for (LostPiece inFile : file.within(fileOffset, fileOffset + length)) {
       LostPiece piece = inFile.movedBy(offset - fileOffset);
       pieces.accept(piece);
@@ -115,12 +118,12 @@ public final class LossMap {
     @Override
     public void visit(List<Version> versions) throws AshlarException {
       for (Version version : versions) {
-        LostExtents lane = damage.lane(Version.lane(version.position()));
-        long offset = Version.offset(version.position());
+        LostExtents lane = damage.lane(version.start().lane());
+        long offset = version.start().offset();
         if (!lane.within(offset, offset + (long) version.count() * BLOCK_BYTES).isEmpty()) {
           for (RangeSet.Range shown : inBase(version.block(), version.end())) {
             long skipped = (shown.start() - version.block()) * BLOCK_BYTES;
-            add(lane, offset + skipped, shown.start(), shown.end());
+            add(lane, offset + skipped, shown);
           }
         }
       }

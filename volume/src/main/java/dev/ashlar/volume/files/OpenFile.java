@@ -11,6 +11,8 @@ import dev.ashlar.volume.log.BaseSource;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.log.LogFile;
+import dev.ashlar.volume.log.LogPosition;
+import dev.ashlar.volume.store.LanePosition;
 import java.nio.ByteBuffer;
 
 /** A file that is open for writing. It may use the cluster's reserve. For one thread. */
@@ -66,10 +68,11 @@ public final class OpenFile implements LogFile, BaseSource, AutoCloseable {
     fs.punchHole(changing(), offset, length);
   }
 
-  /** Makes a range share the data and holes of a range of another file, durably. */
-  public void share(long source, long sourceOffset, long offset, long length)
+  /** Makes a range of this lane share the data and holes of a range of a log, durably. */
+  public void share(Inode log, LogPosition from, LanePosition to, long blocks)
       throws AshlarException {
-    var _ = fs.cloneRange(source, sourceOffset, changing(), offset, length);
+    var _ =
+        fs.cloneRange(log.number(), from.offset(), changing(), to.offset(), blocks * BLOCK_BYTES);
   }
 
   private FileHandle changing() throws AshlarException {

@@ -54,7 +54,7 @@ public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
 
   @Override
   public Optional<RecordedBase> recordedBase() throws AshlarException {
-    return BaseNotice.readState(fs, reader.attr().inode(), size())
+    return BaseNotice.readState(fs, new Inode(reader.attr().inode()), size())
         .map(notice -> new RecordedBase(notice.base(), notice.volumeBytes()));
   }
 

@@ -1,5 +1,6 @@
 package dev.ashlar.volume.files;
 
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.store.StoreRoot;
 import java.util.Comparator;
@@ -19,7 +20,7 @@ import java.util.OptionalLong;
 public record StateFigures(
     LogBase base,
     long logBlocks,
-    long epoch,
+    Epoch epoch,
     StoreRoot.State absorbed,
     long pendingBlocks,
     long usedBlocks) {
@@ -47,7 +48,7 @@ public record StateFigures(
             .filter(log -> root.keeps(log.epoch()))
             .max(Comparator.comparingLong(StoreRoot.AbsorbedLog::blocks))
             .orElse(null);
-    long epoch = earlier == null ? base.epoch() : earlier.epoch();
+    Epoch epoch = earlier == null ? base.epoch() : earlier.epoch();
     long pending =
         earlier == null
             ? changedBlocks.orElse(logBlocks - base.floor())

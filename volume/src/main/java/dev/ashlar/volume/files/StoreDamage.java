@@ -60,8 +60,8 @@ final class StoreDamage implements EpochWalk.Visitor {
   }
 
   private boolean isDamaged(Version version) {
-    LostExtents lane = lanes.get(Version.lane(version.position()));
-    long offset = Version.offset(version.position());
+    LostExtents lane = lanes.get(version.start().lane());
+    long offset = version.start().offset();
     return lane == null
         || !lane.within(offset, offset + (long) version.count() * BLOCK_BYTES).isEmpty();
   }

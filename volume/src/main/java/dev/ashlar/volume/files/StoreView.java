@@ -6,8 +6,10 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.files.LaneRead.Fragment;
 import dev.ashlar.volume.log.BaseImage;
 import dev.ashlar.volume.log.BaseSource;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.Prefetcher;
+import dev.ashlar.volume.store.LanePosition;
 import dev.ashlar.volume.store.PageCache;
 import dev.ashlar.volume.store.StoreImage;
 import dev.ashlar.volume.store.Version;
@@ -43,7 +45,7 @@ final class StoreView {
   private final Map<Integer, Prefetcher> prefetchers = new LinkedHashMap<>(4, 0.75f, true);
 
   /** Takes over the store, also if it fails. */
-  StoreView(PinnedStore store, long epoch, PageCache cache, BaseSource.Resources resources)
+  StoreView(PinnedStore store, Epoch epoch, PageCache cache, BaseSource.Resources resources)
       throws AshlarException {
     this.store = store;
     int lanes = Math.clamp(store.laneCount(), 1, READ_AHEAD_LANES);
@@ -113,10 +115,10 @@ final class StoreView {
         if (start > at) {
           zeros.add(new BaseImage.Target(at, part));
         } else {
-          long position = versions.get(next).position();
+          LanePosition position = versions.get(next).start();
           byLane
-              .computeIfAbsent(Version.lane(position), _ -> new ArrayList<>())
-              .add(new Fragment(Version.offset(position) + at - start, part));
+              .computeIfAbsent(position.lane(), _ -> new ArrayList<>())
+              .add(new Fragment(position.offset() + at - start, part));
         }
       }
     }

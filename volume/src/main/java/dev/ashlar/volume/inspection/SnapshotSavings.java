@@ -14,6 +14,7 @@ import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.PinnedLog;
 import dev.ashlar.volume.files.StateFigures;
 import dev.ashlar.volume.files.StoreName;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.store.StoreImage;
@@ -58,7 +59,7 @@ final class SnapshotSavings {
   /** The readable snapshots by inode, which is their order in time, and then the volume. */
   private final NavigableMap<Long, StateFigures> states = new TreeMap<>();
 
-  private final Set<Long> epochs = new HashSet<>();
+  private final Set<Epoch> epochs = new HashSet<>();
   private boolean hasClones;
 
   /**
@@ -177,7 +178,7 @@ final class SnapshotSavings {
     }
     StateFigures next = Objects.requireNonNull(states.higherEntry(inode)).getValue();
     boolean absorbed = state.logBlocks() == 0;
-    boolean sameEpoch = next.epoch() == state.epoch();
+    boolean sameEpoch = next.epoch().equals(state.epoch());
     // A snapshot frees nothing while another, the volume or a clone is the same state.
     if (absorbed
         && (state.usedBlocks() == 0

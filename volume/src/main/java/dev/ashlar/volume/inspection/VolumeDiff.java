@@ -142,10 +142,10 @@ public final class VolumeDiff implements AutoCloseable {
     StoreRoot root = new VolumeSizes(catalog, earlier.name).root(earlier.base());
     for (StoreRoot.AbsorbedLog log :
         later.isStub() ? List.<StoreRoot.AbsorbedLog>of() : root.logs()) {
-      if (log.epoch() == earlier.base().epoch()
+      if (log.epoch().equals(earlier.base().epoch())
           && log.blocks() <= later.file.size() / BLOCK_BYTES
           && log.baseLike(later.base()).isPresent()) {
-        return log.bases().getFirst().epoch() == later.base().epoch()
+        return log.bases().getFirst().epoch().equals(later.base().epoch())
             ? absorbedFrom(earlier, log)
             : Optional.empty();
       }

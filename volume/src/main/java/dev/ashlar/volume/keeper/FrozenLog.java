@@ -3,6 +3,7 @@ package dev.ashlar.volume.keeper;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.volume.files.FrozenFiles;
+import dev.ashlar.volume.files.Inode;
 import dev.ashlar.volume.files.StoreName;
 import dev.ashlar.volume.files.VolumeDirectory;
 import java.util.List;
@@ -14,7 +15,7 @@ import org.slf4j.LoggerFactory;
  * <i>absorbs</i> this copy, which adds its content to the store of the volume and its snapshots,
  * while the volume's writer goes on.
  */
-record FrozenLog(VolumeDirectory directory, StoreName name, long inode, long bytes) {
+record FrozenLog(VolumeDirectory directory, StoreName name, Inode inode, long bytes) {
   private static final Logger LOG = LoggerFactory.getLogger(FrozenLog.class);
 
   static FrozenLog of(VolumeDirectory directory, long store, Inventory.Log source)
@@ -24,7 +25,7 @@ record FrozenLog(VolumeDirectory directory, StoreName name, long inode, long byt
             source.volume, StoreName.Kind.LOG, store, StoreName.random(directory.world()));
     FrozenFiles.Source file = new FrozenFiles.Source(source.file.inode(), name.toString());
     Attr copy = new FrozenFiles(directory.fs()).freeze(directory.inode(), List.of(file)).getFirst();
-    return new FrozenLog(directory, name, copy.inode(), copy.size());
+    return new FrozenLog(directory, name, new Inode(copy.inode()), copy.size());
   }
 
   /** A file that cannot be removed now is found by the next round. */

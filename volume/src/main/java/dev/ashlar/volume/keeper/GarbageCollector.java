@@ -2,6 +2,7 @@ package dev.ashlar.volume.keeper;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.files.StoreName;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.store.Store;
 import java.util.List;
 import java.util.Set;
@@ -26,7 +27,7 @@ record GarbageCollector(long id, Inventory inventory, StoreHandle handle, Sweepe
    * @param announced the epochs that writers have been told to take
    * @param waiting frozen logs that are still to be absorbed
    */
-  Result run(Set<Long> announced, Set<StoreName> waiting) throws AshlarException {
+  Result run(Set<Epoch> announced, Set<StoreName> waiting) throws AshlarException {
     if (garbage(announced, waiting).isEmpty()) {
       return Result.DONE;
     }
@@ -64,7 +65,7 @@ record GarbageCollector(long id, Inventory inventory, StoreHandle handle, Sweepe
     return links.isEmpty() ? Result.DONE : Result.POSTPONED;
   }
 
-  private StoreReferences.Garbage garbage(Set<Long> announced, Set<StoreName> waiting) {
+  private StoreReferences.Garbage garbage(Set<Epoch> announced, Set<StoreName> waiting) {
     StoreReferences.Garbage garbage = handle.needs().garbage(announced, handle.hasRoot());
     garbage.files().removeAll(waiting);
     return garbage;

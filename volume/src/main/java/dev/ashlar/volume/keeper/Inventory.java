@@ -12,6 +12,7 @@ import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.files.BaseNotice;
+import dev.ashlar.volume.files.Inode;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.StoreName;
 import dev.ashlar.volume.files.VolumeDirectory;
@@ -241,7 +242,7 @@ final class Inventory {
     return failure.code() == ErrorCode.DATA_LOST
             && log.role == Role.SNAPSHOT
             && !log.isUnabsorbedSnapshot()
-        ? BaseNotice.readState(fs, log.file.inode(), log.file.size())
+        ? BaseNotice.readState(fs, new Inode(log.file.inode()), log.file.size())
             .map(BaseNotice::base)
             .orElse(null)
         : null;

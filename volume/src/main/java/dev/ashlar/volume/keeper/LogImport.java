@@ -10,13 +10,17 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.files.BaseNotice;
+import dev.ashlar.volume.files.Inode;
 import dev.ashlar.volume.files.PinnedLog;
 import dev.ashlar.volume.files.StoreName;
 import dev.ashlar.volume.files.VolumeDirectory;
 import dev.ashlar.volume.log.BaseImage;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogBase;
+import dev.ashlar.volume.log.LogPosition;
 import dev.ashlar.volume.log.RangeSet;
 import dev.ashlar.volume.store.Absorption;
+import dev.ashlar.volume.store.LanePosition;
 import dev.ashlar.volume.store.LogDelta;
 import dev.ashlar.volume.store.LogLayer;
 import dev.ashlar.volume.store.StoreRoot;
@@ -92,10 +96,11 @@ final class LogImport implements AutoCloseable {
       return Optional.empty();
     }
     LogLayer log = current.volume.layering();
-    long epoch = current.absorption.epoch();
+    Epoch epoch = current.absorption.epoch();
     StoreRoot.AbsorbedLog before = current.predecessor;
-    boolean known = before != null && before.epoch() == epoch && before.blocks() == log.blocks();
-    if (epoch != log.base().epoch() && !known) {
+    boolean known =
+        before != null && before.epoch().equals(epoch) && before.blocks() == log.blocks();
+    if (!epoch.equals(log.base().epoch()) && !known) {
       mayBeRecorded = true;
       open.store.addLog(
           frozen.name().number(), epoch, log, current.delta.onlyAdds() ? before : null);
@@ -115,8 +120,8 @@ final class LogImport implements AutoCloseable {
     return work != null;
   }
 
-  private Work begin(long inode) throws AshlarException {
-    Volume volume = openLog(inode);
+  private Work begin(Inode inode) throws AshlarException {
+    Volume volume = openLog(inode.number());
     LogLayer log = volume.layering();
     boolean recordsTrims = source.role == Inventory.Role.SNAPSHOT || log.base().store() == open.id;
     if (!recordsTrims || (log.base().hasData() && log.base().store() != open.id)) {
@@ -165,9 +170,9 @@ final class LogImport implements AutoCloseable {
    * The lane of the volume. One that another volume links gets no new data, which it could read.
    */
   private final class Lane implements Absorption.Target {
-    private final long log;
+    private final Inode log;
 
-    Lane(long log) {
+    Lane(Inode log) {
       this.log = log;
     }
 
@@ -210,8 +215,8 @@ final class LogImport implements AutoCloseable {
     }
 
     @Override
-    public void share(long logOffset, long laneOffset, long length) throws AshlarException {
-      open.files.lane(lane()).share(log, logOffset, laneOffset, length);
+    public void share(LogPosition from, LanePosition to, long blocks) throws AshlarException {
+      open.files.lane(lane()).share(log, from, to, blocks);
     }
   }
 

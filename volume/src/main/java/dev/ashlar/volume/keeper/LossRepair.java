@@ -6,6 +6,7 @@ import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.files.BaseNotice;
+import dev.ashlar.volume.files.Inode;
 import dev.ashlar.volume.files.LossFinder;
 import dev.ashlar.volume.files.VolumeDirectory;
 import dev.ashlar.volume.log.RangeSet;
@@ -105,7 +106,8 @@ final class LossRepair {
   private boolean rewriteStub(Inventory.Log log, StoreRoot root) throws AshlarException {
     VolumeDirectory directory = inventory.directory();
     BaseNotice notice =
-        BaseNotice.readState(directory.fs(), log.file.inode(), log.file.size()).orElse(null);
+        BaseNotice.readState(directory.fs(), new Inode(log.file.inode()), log.file.size())
+            .orElse(null);
     if (notice == null
         || notice.base().store() != store
         || !root.keeps(notice.base().epoch())

@@ -2,13 +2,16 @@ package dev.ashlar.volume.keeper;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.files.BaseNotice;
 import dev.ashlar.volume.files.FrozenFiles;
+import dev.ashlar.volume.files.Inode;
 import dev.ashlar.volume.files.OpenFile;
 import dev.ashlar.volume.files.StoreName;
 import dev.ashlar.volume.files.VolumeDirectory;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogBase;
 
 /**
@@ -19,7 +22,7 @@ record SnapshotStub(VolumeDirectory directory, Inventory.Log snapshot, long stor
   private static final long MEMORY_BYTES = 16 << 20;
 
   /** Fails with CONFLICT unless the snapshot still has the expected version. */
-  void write(long epoch, long volumeBytes, long expectedVersion) throws AshlarException {
+  void write(Epoch epoch, long volumeBytes, long expectedVersion) throws AshlarException {
     AshlarFileSystem fs = directory.fs();
     LogBase base = new LogBase(store, epoch, 0);
     StoreName stub =
@@ -32,7 +35,11 @@ record SnapshotStub(VolumeDirectory directory, Inventory.Log snapshot, long stor
     }
     byte[] notice = BaseNotice.repeating(base, volumeBytes).encode();
     new FrozenFiles(fs)
-        .replace(snapshot.file.inode(), expectedVersion, inode, BaseNotice.ATTRIBUTE, notice);
+        .replace(
+            new ExtentRequest.Pin(snapshot.file.inode(), expectedVersion),
+            new Inode(inode),
+            BaseNotice.ATTRIBUTE,
+            notice);
     directory.unlink(stub);
   }
 }

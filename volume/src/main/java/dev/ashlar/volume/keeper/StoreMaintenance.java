@@ -11,6 +11,7 @@ import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.volume.engine.FreeSpace;
 import dev.ashlar.volume.files.BaseNotice;
 import dev.ashlar.volume.log.Blocks;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.store.Store;
 import dev.ashlar.volume.store.SweepPolicy;
 import java.time.Duration;
@@ -123,7 +124,7 @@ final class StoreMaintenance {
   /** Returns whether the sweep has more to do. */
   private boolean sweep(SweepPolicy.Conditions conditions, Deadline deadline)
       throws AshlarException {
-    Set<Long> current =
+    Set<Epoch> current =
         heads.keySet().stream().map(log -> log.base().epoch()).collect(Collectors.toSet());
     handle.open().store.setCurrent(current);
     try {
@@ -199,7 +200,7 @@ final class StoreMaintenance {
         heads.values().stream().allMatch(WritableLog::isIdle));
   }
 
-  private Set<Long> announcedEpochs() {
+  private Set<Epoch> announcedEpochs() {
     return heads.values().stream().map(WritableLog::announcedEpoch).collect(Collectors.toSet());
   }
 

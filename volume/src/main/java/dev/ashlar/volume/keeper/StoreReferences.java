@@ -4,6 +4,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.volume.files.StoreName;
 import dev.ashlar.volume.files.VolumeDirectory;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.store.StoreRoot;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -23,7 +24,7 @@ import java.util.stream.Collectors;
  */
 record StoreReferences(Inventory inventory, long store, StoreRoot root) {
   /** What can be given up. */
-  record Garbage(Set<Long> epochs, List<StoreRoot.AbsorbedLog> logs, Set<StoreName> files) {
+  record Garbage(Set<Epoch> epochs, List<StoreRoot.AbsorbedLog> logs, Set<StoreName> files) {
     boolean isEmpty() {
       return epochs.isEmpty() && logs.isEmpty() && files.isEmpty();
     }
@@ -33,7 +34,7 @@ record StoreReferences(Inventory inventory, long store, StoreRoot root) {
    * @param announced the epochs that writers have been told to take
    * @param hasRoot whether the root was read, and so tells which lanes are empty
    */
-  Garbage garbage(Set<Long> announced, boolean hasRoot) {
+  Garbage garbage(Set<Epoch> announced, boolean hasRoot) {
     Map<StoreRoot.AbsorbedLog, StoreName> needed = neededLogs();
     Set<StoreName> files = new LinkedHashSet<>(unneededLinks());
     for (VolumeDirectory.Link link : inventory.links(store)) {
@@ -104,8 +105,8 @@ record StoreReferences(Inventory inventory, long store, StoreRoot root) {
    * The epochs that nothing needs. There are none while a log of a member cannot be read, or while
    * no log uses the store: it is then being set up, or goes as a whole.
    */
-  private Set<Long> unneededEpochs(Set<Long> announced) {
-    Set<Long> epochs = new HashSet<>(root.epochs());
+  private Set<Epoch> unneededEpochs(Set<Epoch> announced) {
+    Set<Epoch> epochs = new HashSet<>(root.epochs());
     epochs.removeAll(announced);
     neededLogs().keySet().forEach(log -> epochs.remove(log.epoch()));
     Set<String> members = members();

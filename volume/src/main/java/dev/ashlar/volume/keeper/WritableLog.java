@@ -6,8 +6,8 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
 import dev.ashlar.volume.files.BaseNotice;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogBase;
-import dev.ashlar.volume.store.Lineage;
 import dev.ashlar.volume.store.StoreRoot;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -84,13 +84,15 @@ final class WritableLog {
   /** Asks the writer to record trims from now on. */
   void prepare(long store) throws AshlarException {
     if (!isPrepared(store) && !(isBehind() && notice != null && notice.base().store() == store)) {
-      tell(new BaseNotice(new LogBase(store, Lineage.EMPTY, 0), 0, 0, BaseNotice.Pressure.NONE));
+      tell(
+          new BaseNotice(
+              new LogBase(store, Epoch.EMPTY, 0), Epoch.EMPTY, 0, BaseNotice.Pressure.NONE));
     }
   }
 
   void noteAbsorbed(BaseNotice result) throws AshlarException {
     absorbedBytes = result.base().floor() * BLOCK_BYTES;
-    if (result.base().epoch() != result.from()) {
+    if (!result.base().epoch().equals(result.from())) {
       tell(result.with(notice == null ? BaseNotice.Pressure.NONE : notice.pressure()));
     }
   }
@@ -137,8 +139,8 @@ final class WritableLog {
   }
 
   /** The epoch that the writer is about to take. */
-  long announcedEpoch() {
-    return notice != null && isBehind() ? notice.base().epoch() : Lineage.EMPTY;
+  Epoch announcedEpoch() {
+    return notice != null && isBehind() ? notice.base().epoch() : Epoch.EMPTY;
   }
 
   /** Whether the job should look again soon. */

@@ -11,6 +11,7 @@ import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.UnfinishedLog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.files.BaseNotice;
+import dev.ashlar.volume.files.Inode;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.log.LogBase;
 import java.util.List;
@@ -35,7 +36,9 @@ public record LogDerivation(Catalog catalog) {
     // The copy shares the only chunk of an absorbed snapshot, so it needs the same record.
     long bytes = catalog.fs.getattr(copy).size();
     Optional<BaseNotice> recorded =
-        LogHead.isStub(bytes) ? BaseNotice.readState(catalog.fs, inode, bytes) : Optional.empty();
+        LogHead.isStub(bytes)
+            ? BaseNotice.readState(catalog.fs, new Inode(inode), bytes)
+            : Optional.empty();
     LogBase base =
         Calls.orElse(
             () -> LogHead.read(catalog.fs, catalog.world, copy).base(),

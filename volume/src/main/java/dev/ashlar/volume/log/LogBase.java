@@ -6,11 +6,11 @@ import java.nio.ByteBuffer;
  * The content that a log changes. The blocks that its map lacks are those of an epoch in a store.
  *
  * @param store the id of the store; 0 for a log of format 1, which has all of its content
- * @param epoch the state in the store; 0 is the state without data
+ * @param epoch the state in the store
  * @param floor the epoch includes everything that the log recorded before this position
  */
-public record LogBase(long store, long epoch, long floor) {
-  public static final LogBase NONE = new LogBase(0, 0, 0);
+public record LogBase(long store, Epoch epoch, long floor) {
+  public static final LogBase NONE = new LogBase(0, Epoch.EMPTY, 0);
 
   public static final int BYTES = 3 * Long.BYTES;
 
@@ -19,19 +19,19 @@ public record LogBase(long store, long epoch, long floor) {
   }
 
   public boolean hasData() {
-    return epoch != 0;
+    return !epoch.isEmpty();
   }
 
   /** Whether both are the same state. The state without data is the same in all stores. */
   public boolean hasSameContent(LogBase other) {
-    return epoch == other.epoch && (store == other.store || !hasData());
+    return epoch.equals(other.epoch) && (store == other.store || !hasData());
   }
 
   public void encode(ByteBuffer out) {
-    out.putLong(store).putLong(epoch).putLong(floor);
+    out.putLong(store).putLong(epoch.id()).putLong(floor);
   }
 
   public static LogBase decode(ByteBuffer in) {
-    return new LogBase(in.getLong(), in.getLong(), in.getLong());
+    return new LogBase(in.getLong(), new Epoch(in.getLong()), in.getLong());
   }
 }

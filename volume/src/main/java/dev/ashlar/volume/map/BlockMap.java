@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.LogEntry;
+import dev.ashlar.volume.log.LogPosition;
 import dev.ashlar.volume.log.LogTail;
 import dev.ashlar.volume.log.NumberList;
 import dev.ashlar.volume.log.RangeSet;
@@ -135,7 +136,7 @@ public final class BlockMap {
    *
    * @param position where the log has its content; negative if it does not
    */
-  public record StoredPage(long position, long endBlock) {}
+  public record StoredPage(LogPosition position, long endBlock) {}
 
   /** The number of levels below the root. */
   public int height() {
@@ -148,16 +149,16 @@ public final class BlockMap {
     int row = parent.page.floor(block);
     Page cached = parent.page.children[row];
     return new StoredPage(
-        cached == null ? parent.page.positions[row] : cached.storedAt,
+        new LogPosition(cached == null ? parent.page.positions[row] : cached.storedAt),
         row + 1 < parent.page.size ? parent.page.keys[row + 1] : parent.pageEnd);
   }
 
   /** Maps any number of blocks to consecutive positions, or to {@link Extent#UNMAPPED}. */
-  public void assign(long block, int count, long position) throws AshlarException {
-    for (int done = 0; done < count; ) {
+  public void assign(long block, Extent extent) throws AshlarException {
+    for (int done = 0; done < extent.count(); ) {
       Cursor cursor = seek(block + done);
-      int reached = cursor.reach(count - done);
-      cursor.assign(reached, Extent.advance(position, done));
+      int reached = cursor.reach(extent.count() - done);
+      cursor.assign(reached, Extent.advance(extent.position(), done));
       done += reached;
     }
   }
@@ -212,9 +213,9 @@ public final class BlockMap {
    * Makes the next checkpoint rewrite the page at {@code position}. Returns false if it is
    * obsolete.
    */
-  public boolean relocatePage(int level, long block, long position) throws AshlarException {
+  public boolean relocatePage(int level, long block, LogPosition position) throws AshlarException {
     Page page = seek(block, level).page;
-    if (page.storedAt != position) {
+    if (page.storedAt != position.blocks()) {
       return false;
     }
     markDirty(page);

@@ -1,9 +1,9 @@
 package dev.ashlar.volume.store;
 
-import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
-
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.log.Blocks;
+import dev.ashlar.volume.log.Epoch;
+import dev.ashlar.volume.log.LogPosition;
 import dev.ashlar.volume.log.RangeSet;
 import dev.ashlar.volume.map.Extent;
 import java.util.ArrayDeque;
@@ -36,7 +36,7 @@ public final class Absorption {
     int lane() throws AshlarException;
 
     /** Makes a range of the lane share the data and holes of a range of the log. */
-    void share(long logOffset, long laneOffset, long length) throws AshlarException;
+    void share(LogPosition from, LanePosition to, long blocks) throws AshlarException;
   }
 
   private final Store store;
@@ -49,7 +49,7 @@ public final class Absorption {
   /** The segment of the lane for each part of the log, by the first position of that part. */
   private final Map<Long, Long> shared = new HashMap<>();
 
-  private long epoch;
+  private Epoch epoch;
   private long mappedBlocks;
   private long changedBlocks;
 
@@ -71,7 +71,7 @@ public final class Absorption {
   }
 
   /** The result. A log without changes has the epoch of its predecessor or base. */
-  public long epoch() {
+  public Epoch epoch() {
     return epoch;
   }
 
@@ -83,7 +83,7 @@ public final class Absorption {
     while (!rest.isEmpty()) {
       applySome(rest);
     }
-    if (delta.isDone() && epoch != delta.parent()) {
+    if (delta.isDone() && !epoch.equals(delta.parent())) {
       long written = store.root.state(delta.parent()).writtenBlocks() + changedBlocks;
       store.keep(epoch, new StoreRoot.State(mappedBlocks, written, -1));
       store.root.unsortedBlocks += changedBlocks;
@@ -124,7 +124,7 @@ public final class Absorption {
         store.segments.addWritten(segment, (int) (to - part));
         shared.put(part, segment.start);
       }
-      target.share(from * BLOCK_BYTES, Version.offset(placeOf(from)), (to - from) * BLOCK_BYTES);
+      target.share(new LogPosition(from), placeOf(from), to - from);
     }
   }
 
@@ -136,9 +136,9 @@ public final class Absorption {
             && first >= delta.newFrom() == parts.getFirst() >= delta.newFrom());
   }
 
-  private long placeOf(long position) {
+  private LanePosition placeOf(long position) {
     long part = partOf(position);
-    return Objects.requireNonNull(shared.get(part)) + position - part;
+    return new LanePosition(Objects.requireNonNull(shared.get(part)) + position - part);
   }
 
   /** Applies the changes of the next few leaves. */
@@ -182,11 +182,13 @@ public final class Absorption {
     Extent extent = change.extent();
     List<Version> data =
         extent.isMapped()
-            ? List.of(new Version(change.block(), extent.count(), 0, placeOf(extent.position())))
+            ? List.of(
+                new Version(
+                    change.block(), extent.count(), Epoch.EMPTY, placeOf(extent.position())))
             : extent.isZeroed() ? List.of() : leaf.visible(change.block(), change.end(), base);
     RangeSet written = new RangeSet();
     for (Version version : data) {
-      add(version.block(), version.end(), version.position(), added);
+      add(version.block(), version.end(), version.start(), added);
       written.add(version.block(), version.end());
       mappedBlocks += version.count();
     }
@@ -194,18 +196,18 @@ public final class Absorption {
       mappedBlocks -= old.count();
       long from = old.block();
       for (RangeSet.Range covered : written.within(old.block(), old.end())) {
-        add(from, covered.start(), Version.ZEROS, added);
+        add(from, covered.start(), LanePosition.ZEROS, added);
         from = covered.end();
       }
-      add(from, old.end(), Version.ZEROS, added);
+      add(from, old.end(), LanePosition.ZEROS, added);
     }
   }
 
-  private void add(long from, long to, long position, List<Version> added) {
+  private void add(long from, long to, LanePosition position, List<Version> added) {
     if (from == to) {
       return;
     }
-    if (epoch == delta.parent()) {
+    if (epoch.equals(delta.parent())) {
       epoch = store.newEpoch(epoch);
     }
     Version version = new Version(from, (int) (to - from), epoch, position);

@@ -3,6 +3,7 @@ package dev.ashlar.volume.store;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.RangeSet;
 import java.util.List;
@@ -39,14 +40,14 @@ public final class EpochWalk {
   }
 
   /** Fails with VERSION_GONE unless the store keeps the epoch. */
-  public static void run(LogSource index, StoreRoot root, long epoch, Visitor visitor)
+  public static void run(LogSource index, StoreRoot root, Epoch epoch, Visitor visitor)
       throws AshlarException {
     run(index, root, epoch, RangeSet.of(0, IndexReader.END), visitor);
   }
 
   /** The same, but it reads only the pages that cover any of these blocks. */
   public static void run(
-      LogSource index, StoreRoot root, long epoch, RangeSet blocks, Visitor visitor)
+      LogSource index, StoreRoot root, Epoch epoch, RangeSet blocks, Visitor visitor)
       throws AshlarException {
     if (!root.keeps(epoch)) {
       throw StoreImage.released();

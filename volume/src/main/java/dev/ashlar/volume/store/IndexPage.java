@@ -1,6 +1,7 @@
 package dev.ashlar.volume.store;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.NumberList;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -88,8 +89,8 @@ sealed interface IndexPage {
       for (Version version : versions) {
         rows[at++] = version.block();
         rows[at++] = version.count();
-        rows[at++] = Lineage.line(version.epoch());
-        rows[at++] = Lineage.number(version.epoch());
+        rows[at++] = version.epoch().line();
+        rows[at++] = version.epoch().number();
         rows[at++] = version.position();
       }
       return new Leaf(rows);
@@ -104,8 +105,10 @@ sealed interface IndexPage {
       List<Version> found = new ArrayList<>();
       for (int at = 0; at < rows.length && rows[at] < to; at += FIELDS) {
         if (rows[at] + rows[at + 1] > from) {
-          long epoch = Lineage.epoch((int) rows[at + 2], (int) rows[at + 3]);
-          found.add(new Version(rows[at], (int) rows[at + 1], epoch, rows[at + 4]).clip(from, to));
+          Epoch epoch = Epoch.of((int) rows[at + 2], (int) rows[at + 3]);
+          found.add(
+              new Version(rows[at], (int) rows[at + 1], epoch, new LanePosition(rows[at + 4]))
+                  .clip(from, to));
         }
       }
       return found;

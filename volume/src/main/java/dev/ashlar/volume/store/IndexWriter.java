@@ -139,7 +139,7 @@ final class IndexWriter {
               .toList();
       rows.replaceAll(row -> row.clip(0, to));
       rows.sort(Version.BY_BLOCK);
-      int newest = rows.stream().mapToInt(row -> Lineage.number(row.epoch())).max().orElseThrow();
+      int newest = rows.stream().mapToInt(row -> row.epoch().number()).max().orElseThrow();
       leaves.add(write(from, IndexPage.Leaf.of(rows), newest));
       from = to;
     }

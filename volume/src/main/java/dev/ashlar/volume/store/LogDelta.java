@@ -3,6 +3,7 @@ package dev.ashlar.volume.store;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.RangeSet;
 import dev.ashlar.volume.map.Extent;
 import java.util.ArrayList;
@@ -25,7 +26,7 @@ public final class LogDelta {
    * @param floor its floor under that base
    * @param conflicts the positions at which both logs have data, but not the same
    */
-  public record Predecessor(LogLayer log, long epoch, long floor, RangeSet conflicts) {}
+  public record Predecessor(LogLayer log, Epoch epoch, long floor, RangeSet conflicts) {}
 
   /** Blocks that now have data, are zeros, or are unmapped and so have the base's content again. */
   record Change(long block, Extent extent) {
@@ -67,7 +68,7 @@ public final class LogDelta {
   }
 
   /** The epoch to which the changes apply. */
-  long parent() {
+  Epoch parent() {
     return earlier == null ? log.base().epoch() : earlier.epoch;
   }
 

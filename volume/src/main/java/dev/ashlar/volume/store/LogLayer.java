@@ -43,9 +43,9 @@ public interface LogLayer {
     for (int level = Math.min(height(), other.height()) - 1; level >= 0; level--) {
       BlockMap.StoredPage own = storedPage(block, level);
       BlockMap.StoredPage others = other.storedPage(block, level);
-      if (own.position() >= 0
-          && own.position() == others.position()
-          && isCommon.test(own.position())) {
+      if (own.position().blocks() >= 0
+          && own.position().equals(others.position())
+          && isCommon.test(own.position().blocks())) {
         return Math.min(own.endBlock(), others.endBlock()) - block;
       }
     }

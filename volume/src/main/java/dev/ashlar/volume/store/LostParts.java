@@ -33,8 +33,8 @@ public final class LostParts {
     lanes.forEach((lane, bytes) -> {
       for (RangeSet.Range range : bytes.ranges()) {
         positions.add(
-            Version.position(lane, range.start() / BLOCK_BYTES),
-            Version.position(lane, Math.ceilDiv(range.end(), BLOCK_BYTES)));
+            LanePosition.pack(lane, range.start() / BLOCK_BYTES),
+            LanePosition.pack(lane, Math.ceilDiv(range.end(), BLOCK_BYTES)));
       }
     });
     // The loss in a segment is new, or its disks have returned.

@@ -69,10 +69,10 @@ final class Mover {
         versions.stream().sorted(Comparator.comparingLong(Version::position)).toList();
     Map<Version, ByteBuffer> data = new HashMap<>();
     for (int from = 0, to; from < sorted.size(); from = to) {
-      int lane = Version.lane(sorted.get(from).position());
+      int lane = sorted.get(from).start().lane();
       to = from + 1;
       while (to < Math.min(sorted.size(), from + RANGES_PER_READ)
-          && Version.lane(sorted.get(to).position()) == lane) {
+          && sorted.get(to).start().lane() == lane) {
         to++;
       }
       if (!tryRead(sorted.subList(from, to), data)) {
@@ -93,8 +93,8 @@ final class Mover {
         versions.stream()
             .map(version -> ByteBuffer.allocate(version.count() * BLOCK_BYTES))
             .toArray(ByteBuffer[]::new);
-    long[] offsets = versions.stream().mapToLong(each -> Version.offset(each.position())).toArray();
-    LogSource lane = store.files.lane(Version.lane(versions.getFirst().position()));
+    long[] offsets = versions.stream().mapToLong(each -> each.start().offset()).toArray();
+    LogSource lane = store.files.lane(versions.getFirst().start().lane());
     if (!Calls.attempt(() -> lane.read(offsets, buffers), ErrorCode.DATA_LOST)) {
       return false;
     }
@@ -118,13 +118,14 @@ final class Mover {
       int count = Math.min(version.count() - done, segmentFill - segment.written);
       Version copy =
           new Version(
-              version.block() + done, count, version.epoch(), segment.start + segment.written);
+              version.block() + done,
+              count,
+              version.epoch(),
+              new LanePosition(segment.start + segment.written));
       store
           .files
           .lane(stream.lane)
-          .write(
-              Version.offset(copy.position()),
-              bytes.slice(done * BLOCK_BYTES, count * BLOCK_BYTES));
+          .write(copy.start().offset(), bytes.slice(done * BLOCK_BYTES, count * BLOCK_BYTES));
       store.segments.addWritten(segment, count);
       store.segments.count(copy, 1);
       copies.add(copy);

@@ -40,7 +40,7 @@ final class Overlaps {
 
   private static void insert(List<Version> stack, Version version) {
     int at = stack.size();
-    while (at > 0 && Lineage.number(stack.get(at - 1).epoch()) > Lineage.number(version.epoch())) {
+    while (at > 0 && stack.get(at - 1).epoch().number() > version.epoch().number()) {
       at--;
     }
     stack.add(at, version);

@@ -66,8 +66,8 @@ final class Segments {
   }
 
   boolean hasSegments(int lane) {
-    Long first = segments.ceilingKey(Version.position(lane, 0));
-    return first != null && Version.lane(first) == lane;
+    Long first = segments.ceilingKey(LanePosition.pack(lane, 0));
+    return first != null && LanePosition.laneOf(first) == lane;
   }
 
   /** The highest lane that was ever used. */
@@ -87,7 +87,7 @@ final class Segments {
   /** Adds an empty segment at the end of a lane. */
   Segment add(int lane) {
     long place = ends.merge(lane, (long) BLOCKS, Long::sum) - BLOCKS;
-    Segment segment = new Segment(Version.position(lane, place));
+    Segment segment = new Segment(LanePosition.pack(lane, place));
     segments.put(segment.start, segment);
     return segment;
   }

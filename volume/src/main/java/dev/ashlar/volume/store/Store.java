@@ -3,6 +3,7 @@ package dev.ashlar.volume.store;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogBase;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -39,7 +40,7 @@ public final class Store {
   final IndexWriter index;
 
   private final LongSupplier unixSeconds;
-  private Set<Long> current = Set.of();
+  private Set<Epoch> current = Set.of();
   private @Nullable Viewers viewers;
   private long freedBlocks;
 
@@ -87,16 +88,16 @@ public final class Store {
 
   /** The lane to which the data of a position moves. One without data is about to be removed. */
   int homeOf(long position) {
-    int home = files.home(Version.lane(position));
-    return root.hasLane(home) ? home : Version.lane(position);
+    int home = files.home(LanePosition.laneOf(position));
+    return root.hasLane(home) ? home : LanePosition.laneOf(position);
   }
 
-  long newEpoch(long parent) {
+  Epoch newEpoch(Epoch parent) {
     return root.lineage.extend(parent, unixSeconds.getAsLong());
   }
 
   /** Names the epochs of the writable volumes, which defragmentation lays out for reading. */
-  public void setCurrent(Set<Long> epochs) {
+  public void setCurrent(Set<Epoch> epochs) {
     if (!epochs.equals(current)) {
       current = Set.copyOf(epochs);
       viewers = null;
@@ -110,7 +111,7 @@ public final class Store {
     return viewers;
   }
 
-  void keep(long epoch, StoreRoot.State state) {
+  void keep(Epoch epoch, StoreRoot.State state) {
     root.kept.put(epoch, state);
     root.changed = true;
     viewers = null;
@@ -122,7 +123,7 @@ public final class Store {
    * @param extended an earlier version of the log, if the log only adds to that one's content
    */
   public void addLog(
-      long token, long epoch, LogLayer log, StoreRoot.@Nullable AbsorbedLog extended) {
+      long token, Epoch epoch, LogLayer log, StoreRoot.@Nullable AbsorbedLog extended) {
     List<LogBase> bases = new ArrayList<>(List.of(log.base()));
     if (extended != null) {
       bases.add(new LogBase(0, extended.epoch(), extended.blocks()));
@@ -131,7 +132,7 @@ public final class Store {
           Math.max(log.base().floor(), extended.baseLike(log.base()).orElseThrow().floor());
       extended.bases().stream().filter(base -> base.floor() >= floor).forEach(bases::add);
     }
-    Set<Long> seen = new HashSet<>(Set.of(epoch));
+    Set<Epoch> seen = new HashSet<>(Set.of(epoch));
     bases.removeIf(base -> !seen.add(base.epoch()));
     root.logs.add(
         new StoreRoot.AbsorbedLog(
@@ -143,11 +144,11 @@ public final class Store {
   }
 
   /** Gives up epochs. The next sweep frees the versions that only they have seen. */
-  public void release(Set<Long> epochs) {
-    Map<Long, StoreRoot.State> released = new TreeMap<>(root.kept);
+  public void release(Set<Epoch> epochs) {
+    Map<Epoch, StoreRoot.State> released = new TreeMap<>(root.kept);
     released.keySet().retainAll(epochs);
     root.kept.keySet().removeAll(epochs);
-    Map<Long, Lineage.Ancestry> others = new HashMap<>();
+    Map<Epoch, Lineage.Ancestry> others = new HashMap<>();
     root.kept.keySet().forEach(epoch -> others.put(epoch, root.lineage.ancestry(epoch)));
     released.forEach((epoch, state) -> root.suspectBlocks += mostFreed(epoch, state, others));
     root.lineage.retain(root.kept.keySet());
@@ -156,10 +157,10 @@ public final class Store {
   }
 
   /** An epoch has nothing more to itself than it differs from any ancestor or descendant. */
-  private long mostFreed(long epoch, StoreRoot.State state, Map<Long, Lineage.Ancestry> others) {
+  private long mostFreed(Epoch epoch, StoreRoot.State state, Map<Epoch, Lineage.Ancestry> others) {
     Lineage.Ancestry own = root.lineage.ancestry(epoch);
     long blocks = state.mappedBlocks();
-    for (Map.Entry<Long, Lineage.Ancestry> other : others.entrySet()) {
+    for (Map.Entry<Epoch, Lineage.Ancestry> other : others.entrySet()) {
       if (own.contains(other.getKey()) || other.getValue().contains(epoch)) {
         long written = root.state(other.getKey()).writtenBlocks();
         blocks = Math.min(blocks, Math.abs(written - state.writtenBlocks()));
@@ -176,7 +177,7 @@ public final class Store {
     root.lanes.clear();
     segments.all().stream()
         .filter(each -> each.live > 0)
-        .forEach(each -> root.lanes.add(Version.lane(each.start)));
+        .forEach(each -> root.lanes.add(LanePosition.laneOf(each.start)));
     // The table still lists the dead segments, so that a crash cannot keep them from being punched.
     root.segments = index.append(segments.encode(), 0);
     index.appendRoot();
@@ -188,10 +189,10 @@ public final class Store {
   private void punch(List<Segments.Segment> dead) throws AshlarException {
     Set<Integer> lanes = files.lanes();
     for (Segments.Segment segment : dead) {
-      if (lanes.contains(Version.lane(segment.start))) {
+      if (lanes.contains(LanePosition.laneOf(segment.start))) {
         files
-            .lane(Version.lane(segment.start))
-            .punch(Version.offset(segment.start), (long) Segments.BLOCKS * BLOCK_BYTES);
+            .lane(LanePosition.laneOf(segment.start))
+            .punch(LanePosition.offsetOf(segment.start), (long) Segments.BLOCKS * BLOCK_BYTES);
       }
       segments.remove(segment);
     }

@@ -3,6 +3,7 @@ package dev.ashlar.volume.store;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.log.BaseImage;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.RangeSet;
 import java.util.ArrayList;
@@ -22,12 +23,12 @@ public final class StoreImage {
   private final Lineage.Ancestry ancestry;
 
   /** Fails with VERSION_GONE unless the store keeps the epoch. */
-  public StoreImage(LogSource index, StoreRoot root, PageCache cache, long epoch)
+  public StoreImage(LogSource index, StoreRoot root, PageCache cache, Epoch epoch)
       throws AshlarException {
     this(new IndexReader(index, cache), root, epoch);
   }
 
-  private StoreImage(IndexReader reader, StoreRoot root, long epoch) throws AshlarException {
+  private StoreImage(IndexReader reader, StoreRoot root, Epoch epoch) throws AshlarException {
     if (!root.keeps(epoch)) {
       throw released();
     }
@@ -45,7 +46,7 @@ public final class StoreImage {
   }
 
   /** Another epoch in the same version of the store. */
-  public StoreImage at(long epoch) throws AshlarException {
+  public StoreImage at(Epoch epoch) throws AshlarException {
     return new StoreImage(reader, root, epoch);
   }
 

@@ -4,6 +4,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.NumberList;
@@ -62,13 +63,13 @@ public final class StoreRoot {
    * @param bases its own base, and the epochs of earlier versions of the log that it only adds to,
    *     each with its floor
    */
-  public record AbsorbedLog(long token, long epoch, long blocks, List<LogBase> bases) {
+  public record AbsorbedLog(long token, Epoch epoch, long blocks, List<LogBase> bases) {
     /**
      * Returns the entry of {@link #bases} with the epoch of another log's base. Empty if there is
      * none, in which case the two logs cannot be compared.
      */
     public Optional<LogBase> baseLike(LogBase other) {
-      return bases.stream().filter(base -> base.epoch() == other.epoch()).findFirst();
+      return bases.stream().filter(base -> base.epoch().equals(other.epoch())).findFirst();
     }
   }
 
@@ -76,7 +77,7 @@ public final class StoreRoot {
   final Lineage lineage = new Lineage();
 
   /** The figures of each kept epoch, by epoch. */
-  final NavigableMap<Long, State> kept = new TreeMap<>();
+  final NavigableMap<Epoch, State> kept = new TreeMap<>();
 
   /** The absorbed logs that are kept for comparisons. */
   final List<AbsorbedLog> logs = new ArrayList<>();
@@ -144,8 +145,8 @@ public final class StoreRoot {
     return trailer.encode();
   }
 
-  public boolean keeps(long epoch) {
-    return epoch == Lineage.EMPTY || kept.containsKey(epoch);
+  public boolean keeps(Epoch epoch) {
+    return epoch.isEmpty() || kept.containsKey(epoch);
   }
 
   /** Whether a lane has live blocks. One that has none never gets any again. */
@@ -154,11 +155,11 @@ public final class StoreRoot {
   }
 
   /** The figures of a kept epoch. */
-  public State state(long epoch) {
+  public State state(Epoch epoch) {
     return kept.getOrDefault(epoch, State.EMPTY);
   }
 
-  public Set<Long> epochs() {
+  public Set<Epoch> epochs() {
     return Set.copyOf(kept.keySet());
   }
 
@@ -189,12 +190,12 @@ public final class StoreRoot {
     lineage.encode(out);
     out.add(kept.size());
     kept.forEach((epoch, state) ->
-        LongStream.of(epoch, state.mappedBlocks, state.writtenBlocks, state.exclusiveBlocks)
+        LongStream.of(epoch.id(), state.mappedBlocks, state.writtenBlocks, state.exclusiveBlocks)
             .forEach(out::add));
     out.add(logs.size());
     for (AbsorbedLog log : logs) {
-      LongStream.of(log.token, log.epoch, log.blocks, log.bases.size()).forEach(out::add);
-      log.bases.forEach(base -> LongStream.of(base.epoch(), base.floor()).forEach(out::add));
+      LongStream.of(log.token, log.epoch.id(), log.blocks, log.bases.size()).forEach(out::add);
+      log.bases.forEach(base -> LongStream.of(base.epoch().id(), base.floor()).forEach(out::add));
     }
     return out.encode();
   }
@@ -213,17 +214,17 @@ public final class StoreRoot {
     }
     lineage.restore(in);
     for (int remaining = in.nextInt(); remaining > 0; remaining--) {
-      kept.put(in.next(), new State(in.next(), in.next(), in.next()));
+      kept.put(new Epoch(in.next()), new State(in.next(), in.next(), in.next()));
     }
     for (int remaining = in.nextInt(); remaining > 0; remaining--) {
-      logs.add(new AbsorbedLog(in.next(), in.next(), in.next(), restoreBases(in)));
+      logs.add(new AbsorbedLog(in.next(), new Epoch(in.next()), in.next(), restoreBases(in)));
     }
   }
 
   private static List<LogBase> restoreBases(NumberList in) {
     List<LogBase> bases = new ArrayList<>();
     for (int remaining = in.nextInt(); remaining > 0; remaining--) {
-      bases.add(new LogBase(UNRECORDED_STORE, in.next(), in.next()));
+      bases.add(new LogBase(UNRECORDED_STORE, new Epoch(in.next()), in.next()));
     }
     return bases;
   }

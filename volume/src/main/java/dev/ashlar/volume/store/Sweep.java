@@ -3,6 +3,7 @@ package dev.ashlar.volume.store;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.log.Epoch;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -35,8 +36,8 @@ public final class Sweep {
   private final SweepPolicy policy;
   private final Set<Long> victims;
   private final Mover mover;
-  private final Map<Long, Long> exclusive = new HashMap<>();
-  private final Set<Long> counted;
+  private final Map<Epoch, Long> exclusive = new HashMap<>();
+  private final Set<Epoch> counted;
   private final long suspectAtStart;
   private final long unsortedAtStart;
 
@@ -228,7 +229,7 @@ public final class Sweep {
 
   /** Each clone starts a new lane for its origin, so lanes must be merged when clones are gone. */
   private boolean isAwayFromHome(long segment) throws AshlarException {
-    return store.homeOf(segment) != Version.lane(segment) && !policy.isShared(segment);
+    return store.homeOf(segment) != LanePosition.laneOf(segment) && !policy.isShared(segment);
   }
 
   /** The segments in which the current data of a unit is scattered. Its older data moves too. */

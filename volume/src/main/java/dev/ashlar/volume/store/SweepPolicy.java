@@ -138,7 +138,7 @@ public final class SweepPolicy {
   private long unsortedBlocks() {
     return store.root.unsortedBlocks
         + store.segments.all().stream()
-            .filter(each -> store.homeOf(each.start) != Version.lane(each.start))
+            .filter(each -> store.homeOf(each.start) != LanePosition.laneOf(each.start))
             .mapToLong(each -> each.live)
             .sum();
   }
@@ -189,7 +189,8 @@ public final class SweepPolicy {
   }
 
   boolean isReadable(long segment) {
-    return !unreadable.contains(segment) && store.files.lanes().contains(Version.lane(segment));
+    return !unreadable.contains(segment)
+        && store.files.lanes().contains(LanePosition.laneOf(segment));
   }
 
   /** Whether another file, or the snapshot of a directory, keeps a segment. */
@@ -200,7 +201,8 @@ public final class SweepPolicy {
   private boolean isFrozen(long start) throws AshlarException {
     boolean frozen =
         isReadable(start)
-            && Version.offset(start) < store.files.newestFrozenBytes(Version.lane(start));
+            && LanePosition.offsetOf(start)
+                < store.files.newestFrozenBytes(LanePosition.laneOf(start));
     metFrozen |= frozen;
     return frozen;
   }
@@ -211,7 +213,8 @@ public final class SweepPolicy {
       long bytes = (long) store.segments.at(start).written * BLOCK_BYTES;
       known =
           isReadable(start)
-              && store.files.isShared(Version.lane(start), Version.offset(start), bytes);
+              && store.files.isShared(
+                  LanePosition.laneOf(start), LanePosition.offsetOf(start), bytes);
       shared.put(start, known);
     }
     return known;
@@ -293,8 +296,8 @@ public final class SweepPolicy {
     long later = 0;
     for (Segments.Segment segment : store.segments.all()) {
       if (isReadable(segment.start)
-          && Version.offset(segment.start)
-              >= store.files.oldestFrozenBytes(Version.lane(segment.start))) {
+          && LanePosition.offsetOf(segment.start)
+              >= store.files.oldestFrozenBytes(LanePosition.laneOf(segment.start))) {
         later += segment.written;
       }
     }

@@ -1,5 +1,6 @@
 package dev.ashlar.volume.store;
 
+import dev.ashlar.volume.log.Epoch;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -42,33 +43,33 @@ final class Viewers {
    * @param soleViewer that epoch, if there is exactly one
    * @param current whether a writable volume sees it
    */
-  record Piece(Version version, Range range, int viewers, long soleViewer, boolean current) {}
+  record Piece(Version version, Range range, int viewers, Epoch soleViewer, boolean current) {}
 
   /** For each line, the first number of the kept epochs at or after each of its epochs. */
   private final Map<Integer, NavigableMap<Integer, Integer>> firstByLine = new HashMap<>();
 
   private final Map<Integer, Integer> endByLine = new HashMap<>();
-  private final Map<Long, Range> ranges = new HashMap<>();
-  private final long[] epochs;
+  private final Map<Epoch, Range> ranges = new HashMap<>();
+  private final Epoch[] epochs;
 
   /** How many of the epochs before each number are current. */
   private final int[] currentBefore;
 
-  Viewers(Lineage lineage, Set<Long> kept, Set<Long> current) {
-    epochs = new long[kept.size()];
+  Viewers(Lineage lineage, Set<Epoch> kept, Set<Epoch> current) {
+    epochs = new Epoch[kept.size()];
     // The epochs that are kept or have branches, with the lines of those branches.
     Map<Integer, NavigableMap<Integer, List<Integer>>> stops = new HashMap<>();
     Map<Integer, Integer> sizes = new HashMap<>();
-    for (long epoch : kept) {
+    for (Epoch epoch : kept) {
       var _ = branchesAt(stops, epoch);
-      sizes.merge(Lineage.line(epoch), 1, Integer::sum);
+      sizes.merge(epoch.line(), 1, Integer::sum);
     }
     lineage
         .lines()
         .descendingMap()
         .forEach((first, line) -> {
           branchesAt(stops, line.parent()).add(first);
-          sizes.merge(Lineage.line(line.parent()), sizes.getOrDefault(first, 0), Integer::sum);
+          sizes.merge(line.parent().line(), sizes.getOrDefault(first, 0), Integer::sum);
         });
     Map<Integer, Integer> starts = new HashMap<>();
     for (int line : new TreeSet<>(stops.keySet())) { // a line comes after its parent
@@ -76,8 +77,8 @@ final class Viewers {
       NavigableMap<Integer, Integer> firsts = new TreeMap<>();
       for (var stop : Objects.requireNonNull(stops.get(line)).entrySet()) {
         firsts.put(stop.getKey(), next);
-        if (kept.contains(Lineage.epoch(line, stop.getKey()))) {
-          epochs[next++] = Lineage.epoch(line, stop.getKey());
+        if (kept.contains(Epoch.of(line, stop.getKey()))) {
+          epochs[next++] = Epoch.of(line, stop.getKey());
         }
         for (int branch : stop.getValue()) {
           starts.put(branch, next);
@@ -94,22 +95,22 @@ final class Viewers {
   }
 
   private static List<Integer> branchesAt(
-      Map<Integer, NavigableMap<Integer, List<Integer>>> stops, long epoch) {
+      Map<Integer, NavigableMap<Integer, List<Integer>>> stops, Epoch epoch) {
     return stops
-        .computeIfAbsent(Lineage.line(epoch), _ -> new TreeMap<>())
-        .computeIfAbsent(Lineage.number(epoch), _ -> new ArrayList<>());
+        .computeIfAbsent(epoch.line(), _ -> new TreeMap<>())
+        .computeIfAbsent(epoch.number(), _ -> new ArrayList<>());
   }
 
-  private Range range(long epoch) {
+  private Range range(Epoch epoch) {
     return ranges.computeIfAbsent(
         epoch,
         _ -> {
-          NavigableMap<Integer, Integer> firsts = firstByLine.get(Lineage.line(epoch));
+          NavigableMap<Integer, Integer> firsts = firstByLine.get(epoch.line());
           Map.Entry<Integer, Integer> first =
-              firsts == null ? null : firsts.ceilingEntry(Lineage.number(epoch));
+              firsts == null ? null : firsts.ceilingEntry(epoch.number());
           return first == null
               ? Range.NONE
-              : new Range(first.getValue(), endByLine.getOrDefault(Lineage.line(epoch), 0));
+              : new Range(first.getValue(), endByLine.getOrDefault(epoch.line(), 0));
         });
   }
 
@@ -177,7 +178,7 @@ final class Viewers {
     Piece piece() {
       int count = version.hasData() || hidesOlder ? viewers : 0;
       return new Piece(
-          version, range, count, count == 1 ? epochs[(int) sum] : Lineage.EMPTY, current > 0);
+          version, range, count, count == 1 ? epochs[(int) sum] : Epoch.EMPTY, current > 0);
     }
   }
 }

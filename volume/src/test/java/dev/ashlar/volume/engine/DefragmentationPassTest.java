@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.storage.WriteTuning;
+import dev.ashlar.volume.log.LogPosition;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
@@ -76,7 +77,7 @@ class DefragmentationPassTest {
 
     assertEquals(0, run());
 
-    assertEquals(volume.size(), volume.nextFragmented(0, volume.size(), 0));
+    assertEquals(volume.size(), volume.nextFragmented(0, volume.size(), LogPosition.atByte(0)));
     assertTrue(storedBytes() - before < MIB / 4, storedBytes() - before + " bytes more");
   }
 
@@ -155,7 +156,7 @@ class DefragmentationPassTest {
   void aFinalCleaningThatGainsNothingEndsThePass() throws AshlarException {
     writeMixed(0, 8 * MIB);
     pass.startIfDue(log.size(), volume.size());
-    while (volume.nextFragmented(0, MIB, 0) == 0 && pass.search(volume, 0)) {
+    while (volume.nextFragmented(0, MIB, LogPosition.atByte(0)) == 0 && pass.search(volume, 0)) {
       pass.work(volume, () -> true);
     }
     volume.checkpoint();

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.log.LogPosition;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.LogTail;
 import java.nio.ByteBuffer;
@@ -90,10 +91,10 @@ final class DefragmentationTest {
   private long defragment() throws AshlarException {
     long before = log.blocksWritten;
     ByteBuffer buffer = ByteBuffer.allocate(bufferBytes);
-    for (long at = volume.nextFragmented(0, SIZE, sharedBytes);
+    for (long at = volume.nextFragmented(0, SIZE, LogPosition.atByte(sharedBytes));
         at < SIZE;
-        at = volume.nextFragmented(at, SIZE, sharedBytes)) {
-      at = volume.defragment(at, SIZE, startLogBytes, buffer, () -> true);
+        at = volume.nextFragmented(at, SIZE, LogPosition.atByte(sharedBytes))) {
+      at = volume.defragment(at, SIZE, LogPosition.atByte(startLogBytes), buffer, () -> true);
       volume.flush();
       check(Volume.openReadOnly(log.committed(), config), 0, SIZE, SIZE);
     }
@@ -190,7 +191,11 @@ final class DefragmentationTest {
     long end = tail.end();
     var _ =
         volume.defragment(
-            0, SIZE, startLogBytes, ByteBuffer.allocate(MIB), () -> tail.end() == end);
+            0,
+            SIZE,
+            LogPosition.atByte(startLogBytes),
+            ByteBuffer.allocate(MIB),
+            () -> tail.end() == end);
     volume.flush();
     long copied = log.blocksWritten - before;
     assertTrue(copied > 0 && copied < 128, copied + " blocks");
@@ -202,9 +207,11 @@ final class DefragmentationTest {
     scatter(10);
     ByteBuffer buffer = ByteBuffer.allocate(MIB);
     memoryBytes = 32 << 10;
-    assertEquals(MIB, volume.defragment(0, SIZE, startLogBytes, buffer, () -> true));
+    assertEquals(
+        MIB, volume.defragment(0, SIZE, LogPosition.atByte(startLogBytes), buffer, () -> true));
     memoryBytes = 8 * MIB;
-    assertEquals(MIB, volume.defragment(MIB, SIZE, startLogBytes, buffer, () -> true));
+    assertEquals(
+        MIB, volume.defragment(MIB, SIZE, LogPosition.atByte(startLogBytes), buffer, () -> true));
   }
 
   @Test
@@ -217,7 +224,7 @@ final class DefragmentationTest {
     volume.checkpoint();
     log.lost.add(overwritten, overwritten + 1);
     assertTrue(defragment() > SIZE);
-    assertEquals(SIZE, volume.nextFragmented(0, SIZE, 0));
+    assertEquals(SIZE, volume.nextFragmented(0, SIZE, LogPosition.atByte(0)));
   }
 
   @Test
@@ -250,7 +257,7 @@ final class DefragmentationTest {
         volume.defragment(
             0,
             SIZE,
-            0,
+            LogPosition.atByte(0),
             ByteBuffer.allocate(MIB),
             () -> {
               volume.setSharedLogBytes(log.size());
@@ -265,7 +272,9 @@ final class DefragmentationTest {
     fragment(0, SIZE, 50);
     AtomicInteger operations = new AtomicInteger();
     log.hook = _ -> operations.incrementAndGet();
-    assertEquals(0, volume.defragment(0, SIZE, 0, ByteBuffer.allocate(SIZE), () -> false));
+    assertEquals(
+        0,
+        volume.defragment(0, SIZE, LogPosition.atByte(0), ByteBuffer.allocate(SIZE), () -> false));
     volume.flush();
     assertTrue(operations.get() < 100, operations + " operations");
   }
@@ -299,7 +308,9 @@ final class DefragmentationTest {
         try {
           more =
               volume.clean(true)
-                  || volume.defragment(0, SIZE, 0, ByteBuffer.allocate(MIB), () -> true) < SIZE;
+                  || volume.defragment(
+                          0, SIZE, LogPosition.atByte(0), ByteBuffer.allocate(MIB), () -> true)
+                      < SIZE;
           volume.flush();
         } catch (AshlarException e) {
           assertEquals(ErrorCode.UNAVAILABLE, e.code());

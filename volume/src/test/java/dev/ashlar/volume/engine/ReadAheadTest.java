@@ -6,12 +6,14 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.SplittableRandom;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -36,12 +38,28 @@ final class ReadAheadTest {
           windows.incrementAndGet();
           task.run();
         };
-    VolumeConfig config =
-        new VolumeConfig(
-            2048, 256, 512, 1024, () -> 40 * MIB, 1L << 40, () -> 0, counted, () -> {});
+    VolumeConfig config = config(40 * MIB, counted);
     volume = Volume.create(log, SIZE, config);
     write(0, SIZE);
     log.hook = operation -> reads.addAndGet(operation.equals("read") ? 1 : 0);
+  }
+
+  /** The standard geometry, but with segments of 8 MiB, so that the volume spans several. */
+  private static VolumeConfig config(long memoryBytes, Executor readAhead) {
+    VolumeConfig standard = VolumeConfig.offline(RealWorld.INSTANCE, memoryBytes);
+    int segmentBlocks = 8 * MIB / BLOCK_BYTES;
+    long ampleReserveBytes = 1L << 40;
+    LongSupplier stoppedClock = () -> 0;
+    return new VolumeConfig(
+        segmentBlocks,
+        standard.batchBlocks(),
+        standard.pageRows(),
+        standard.replayBatches(),
+        standard.memoryBytes(),
+        ampleReserveBytes,
+        stoppedClock,
+        readAhead,
+        standard.onBatchFull());
   }
 
   private void write(int offset, int length) throws AshlarException {
@@ -89,9 +107,7 @@ final class ReadAheadTest {
   @Test
   void aReaderDoesNotWaitForTheLookupsOfReadAhead() throws AshlarException {
     Queue<Runnable> background = new ArrayDeque<>();
-    VolumeConfig config =
-        new VolumeConfig(
-            2048, 256, 512, 1024, () -> 40 * MIB, 1L << 40, () -> 0, background::add, () -> {});
+    VolumeConfig config = config(40 * MIB, background::add);
     volume = Volume.openReadOnly(log, config);
     for (int offset = 0; offset < 4 * MIB; offset += READ_BYTES) {
       check(offset);
@@ -103,11 +119,7 @@ final class ReadAheadTest {
 
   @Test
   void readAheadGrowsWithTheRun() throws AshlarException {
-    volume =
-        Volume.openReadOnly(
-            log,
-            new VolumeConfig(
-                2048, 256, 512, 1024, () -> 160 * MIB, 1L << 40, () -> 0, Runnable::run, () -> {}));
+    volume = Volume.openReadOnly(log, config(160 * MIB, Runnable::run));
     for (int offset = 0; offset < 14 * MIB; offset += READ_BYTES) {
       check(offset);
       assertTrue(offset > 2 * MIB || log.alignments <= 2, log.alignments + " windows");

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.log.SegmentTable;
+import dev.ashlar.volume.map.Extent;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,7 +45,7 @@ class VolumeMemoryTest {
       long position = SEGMENT;
       for (long block = 0; block < SIZE / BLOCK_BYTES; block += live, position += SEGMENT) {
         state.segments.extendThrough(position + SEGMENT - 1);
-        state.map.assign(block, live, position);
+        state.map.assign(block, new Extent(position, live));
       }
       state.tail.startSegmentFrom(position);
     });

@@ -9,6 +9,7 @@ import dev.ashlar.testing.Seed;
 import dev.ashlar.volume.engine.MapComparison;
 import dev.ashlar.volume.engine.MemoryLog;
 import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogBase;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -30,7 +31,7 @@ final class EpochModelTest {
   private int lastTag;
   private int lastLane;
 
-  private record Snapshot(long epoch, Tags tags) {}
+  private record Snapshot(Epoch epoch, Tags tags) {}
 
   private final class Head {
     final int lane = ++lastLane;
@@ -54,7 +55,7 @@ final class EpochModelTest {
       flushed = tags.copy();
     }
 
-    long epoch() {
+    Epoch epoch() {
       return volume.layering().base().epoch();
     }
   }
@@ -66,7 +67,7 @@ final class EpochModelTest {
       heads.clear();
       snapshots.clear();
       sweep = null;
-      heads.add(new Head(new Snapshot(Lineage.EMPTY, new Tags(new int[BLOCKS]))));
+      heads.add(new Head(new Snapshot(Epoch.EMPTY, new Tags(new int[BLOCKS]))));
       for (int event = 1; event <= 600; event++) {
         happen();
         if (event % 50 == 0) {
@@ -153,11 +154,11 @@ final class EpochModelTest {
   }
 
   private void release() throws AshlarException {
-    Set<Long> needed = new HashSet<>();
+    Set<Epoch> needed = new HashSet<>();
     snapshots.forEach(snapshot -> needed.add(snapshot.epoch));
     for (Head head : heads) {
       needed.add(head.epoch());
-      needed.add(head.absorbed == null ? Lineage.EMPTY : head.absorbed.epoch());
+      needed.add(head.absorbed == null ? Epoch.EMPTY : head.absorbed.epoch());
     }
     family.store.setCurrent(heads.stream().map(Head::epoch).collect(Collectors.toSet()));
     family.keepOnly(needed);

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.RangeSet;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,11 +20,11 @@ final class EpochWalkTest {
           256, 64, 512, 1024, () -> 8 << 20, 1L << 40, () -> 0, Runnable::run, () -> {});
 
   private final MemoryFamily family = new MemoryFamily(CONFIG, 16);
-  private final List<Long> epochs = new ArrayList<>();
+  private final List<Epoch> epochs = new ArrayList<>();
 
   EpochWalkTest() throws AshlarException {
     Tags tags = new Tags(new int[BLOCKS]);
-    MemoryFile file = family.stub(Lineage.EMPTY, tags.bytes());
+    MemoryFile file = family.stub(Epoch.EMPTY, tags.bytes());
     Volume volume = family.open(file);
     for (int step = 2; step <= 4; step++) {
       for (int block = 0; block < BLOCKS; block += step) {
@@ -65,7 +66,7 @@ final class EpochWalkTest {
     Seen all = new Seen();
     EpochWalk.runAll(family.index, family.store.root(), all);
     Seen each = new Seen();
-    for (long epoch : epochs) {
+    for (Epoch epoch : epochs) {
       EpochWalk.run(family.index, family.store.root(), epoch, each);
     }
     assertEquals(each.positions().ranges(), all.positions().ranges());

@@ -9,8 +9,10 @@ import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.log.BaseImage;
 import dev.ashlar.volume.log.BaseSource;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.log.LogFile;
+import dev.ashlar.volume.log.LogPosition;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.RangeSet;
 import java.nio.ByteBuffer;
@@ -50,7 +52,7 @@ final class MemoryFamily implements StoreFiles {
   private long rootEnd;
 
   /** A log that was absorbed. */
-  record Absorbed(MemoryFile file, long epoch) {}
+  record Absorbed(MemoryFile file, Epoch epoch) {}
 
   MemoryFamily(VolumeConfig config, int pageRows) throws AshlarException {
     this.config = config;
@@ -80,7 +82,7 @@ final class MemoryFamily implements StoreFiles {
     return Volume.openReadOnly(new BasedFile(file.committed()), config);
   }
 
-  MemoryFile stub(long epoch, long size) throws AshlarException {
+  MemoryFile stub(Epoch epoch, long size) throws AshlarException {
     MemoryFile file = new MemoryFile(() -> {});
     var _ = Volume.create(file, size, config, new LogBase(ID, epoch, 0));
     return file;
@@ -111,9 +113,11 @@ final class MemoryFamily implements StoreFiles {
               }
 
               @Override
-              public void share(long logOffset, long laneOffset, long length)
+              public void share(LogPosition from, LanePosition to, long blocks)
                   throws AshlarException {
-                MemoryFamily.this.lane(lane).share(file, logOffset, laneOffset, length);
+                MemoryFamily.this
+                    .lane(lane)
+                    .share(file, from.offset(), to.offset(), blocks * BLOCK_BYTES);
               }
             });
     while (absorption.step()) {}
@@ -122,7 +126,7 @@ final class MemoryFamily implements StoreFiles {
   }
 
   /** Absorbs a volume, and makes it forget all of its map. */
-  long absorb(Volume volume, MemoryFile file, Absorbed earlier, int lane) throws AshlarException {
+  Epoch absorb(Volume volume, MemoryFile file, Absorbed earlier, int lane) throws AshlarException {
     volume.flush();
     Absorbed absorbed = absorb(file, earlier, lane);
     volume.layering().rebase(new LogBase(ID, absorbed.epoch, absorbed.file.size() / BLOCK_BYTES));
@@ -131,8 +135,8 @@ final class MemoryFamily implements StoreFiles {
     return absorbed.epoch;
   }
 
-  void keepOnly(Set<Long> epochs) throws AshlarException {
-    Set<Long> released = new HashSet<>(store.root().epochs());
+  void keepOnly(Set<Epoch> epochs) throws AshlarException {
+    Set<Epoch> released = new HashSet<>(store.root().epochs());
     released.removeAll(epochs);
     store.release(released);
     store.commit();
@@ -167,7 +171,7 @@ final class MemoryFamily implements StoreFiles {
   }
 
   /** An epoch in the last commit. */
-  StoreImage image(long epoch) throws AshlarException {
+  StoreImage image(Epoch epoch) throws AshlarException {
     LogSource committed =
         new LogSource() {
           @Override
@@ -190,9 +194,9 @@ final class MemoryFamily implements StoreFiles {
   }
 
   private final class Image implements BaseImage {
-    private final long epoch;
+    private final Epoch epoch;
 
-    Image(long epoch) {
+    Image(Epoch epoch) {
       this.epoch = epoch;
     }
 
@@ -205,9 +209,9 @@ final class MemoryFamily implements StoreFiles {
             image(epoch).visible(target.offset() / BLOCK_BYTES, Math.ceilDiv(end, BLOCK_BYTES))) {
           long from = Math.max(target.offset(), version.block() * BLOCK_BYTES);
           long to = Math.min(end, version.end() * BLOCK_BYTES);
-          lane(Version.lane(version.position()))
+          lane(version.start().lane())
               .read(
-                  Version.offset(version.position()) + from - version.block() * BLOCK_BYTES,
+                  version.start().offset() + from - version.block() * BLOCK_BYTES,
                   target.buffer().slice().slice((int) (from - target.offset()), (int) (to - from)));
         }
       }

@@ -9,6 +9,7 @@ import dev.ashlar.testing.Seed;
 import dev.ashlar.volume.engine.MapComparison;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogBase;
 import java.util.List;
 import java.util.Random;
@@ -44,7 +45,7 @@ final class MovedBlocksTest {
     return (volume.logBytes() - before) / BLOCK_BYTES;
   }
 
-  private void assertExactChanges(Tags earlier, long before, long after) throws AshlarException {
+  private void assertExactChanges(Tags earlier, Epoch before, Epoch after) throws AshlarException {
     Volume later = family.read(family.stub(after, tags.bytes()));
     MapComparison maps =
         new MapComparison(family.read(family.stub(before, tags.bytes())), later, 0);
@@ -69,7 +70,7 @@ final class MovedBlocksTest {
     assertTrue(clean(volume) > BLOCKS / 8);
     overwrite(volume, 50);
     tags.patch(volume, 7, ++lastTag);
-    volume.layering().rebase(new LogBase(MemoryFamily.ID, Lineage.EMPTY, 0));
+    volume.layering().rebase(new LogBase(MemoryFamily.ID, Epoch.EMPTY, 0));
 
     assertExactChanges(earlier, first.epoch(), family.absorb(file, first, 1).epoch());
     assertEquals(Tags.distinct(List.of(earlier, tags)), family.store.liveBytes() / BLOCK_BYTES);
@@ -77,7 +78,7 @@ final class MovedBlocksTest {
 
   @Test
   void logWithAStoreLeavesItsGarbageToTheJob() throws AshlarException {
-    MemoryFile file = family.stub(Lineage.EMPTY, tags.bytes());
+    MemoryFile file = family.stub(Epoch.EMPTY, tags.bytes());
     Volume volume = family.open(file);
     tags.write(volume, 0, BLOCKS, ++lastTag);
     overwrite(volume, BLOCKS / 2);
@@ -92,7 +93,7 @@ final class MovedBlocksTest {
 
   @Test
   void blocksThatWereMovedWhileTheJobWasBehindAreNoChanges() throws AshlarException {
-    MemoryFile file = family.stub(Lineage.EMPTY, tags.bytes());
+    MemoryFile file = family.stub(Epoch.EMPTY, tags.bytes());
     Volume volume = family.open(file);
     tags.write(volume, 0, BLOCKS, ++lastTag);
     overwrite(volume, 3 * BLOCKS);
@@ -105,7 +106,7 @@ final class MovedBlocksTest {
 
   @Test
   void logCleansItselfWhileTheJobIsAway() throws AshlarException {
-    MemoryFile file = family.stub(Lineage.EMPTY, tags.bytes());
+    MemoryFile file = family.stub(Epoch.EMPTY, tags.bytes());
     Volume volume = family.open(file);
     for (int round = 0; round < 10; round++) {
       overwrite(volume, BLOCKS);

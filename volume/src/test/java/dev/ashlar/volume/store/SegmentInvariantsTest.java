@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.internal.errors.Invariant;
+import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.SegmentTable;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -21,7 +22,7 @@ final class SegmentInvariantsTest {
     segments.addWritten(seeminglyDead, 8);
     segments.addWritten(wrong, 8);
     assertEquals(List.of(seeminglyDead, wrong), segments.dead());
-    segments.count(new Version(0, 1, 1, wrong.start), -1);
+    segments.count(new Version(0, 1, Epoch.of(1, 1), new LanePosition(wrong.start)), -1);
     assertThrows(Invariant.Violation.class, segments::dead);
   }
 
@@ -30,8 +31,8 @@ final class SegmentInvariantsTest {
     Segments segments = new Segments();
     Segments.Segment segment = segments.add(1);
     segments.addWritten(segment, 8);
-    segments.count(new Version(0, 8, 1, segment.start), 1);
-    segments.count(new Version(0, 8, 2, segment.start), 1);
+    segments.count(new Version(0, 8, Epoch.of(1, 1), new LanePosition(segment.start)), 1);
+    segments.count(new Version(0, 8, Epoch.of(1, 2), new LanePosition(segment.start)), 1);
     assertEquals(List.of(), segments.dead());
   }
 

@@ -9,6 +9,7 @@ import dev.ashlar.testing.Seed;
 import dev.ashlar.volume.engine.MapComparison;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.log.Epoch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -36,16 +37,16 @@ final class StoreCostTest {
 
   StoreCostTest() throws AshlarException {}
 
-  private record Snapshot(int hour, long epoch, Tags tags) {}
+  private record Snapshot(int hour, Epoch epoch, Tags tags) {}
 
   private final class Guest {
     int lane = guests.size() + 1;
     final MemoryFile file;
     final Volume volume;
     final Tags tags;
-    long epoch;
+    Epoch epoch;
 
-    Guest(long epoch, Tags tags) throws AshlarException {
+    Guest(Epoch epoch, Tags tags) throws AshlarException {
       this.tags = tags.copy();
       file = family.stub(epoch, tags.bytes());
       volume = family.open(file);
@@ -65,13 +66,13 @@ final class StoreCostTest {
   }
 
   private Guest filled(int blocks) throws AshlarException {
-    Guest guest = new Guest(Lineage.EMPTY, new Tags(new int[blocks]));
+    Guest guest = new Guest(Epoch.EMPTY, new Tags(new int[blocks]));
     guest.tags.write(guest.volume, 0, blocks, ++lastTag);
     return guest;
   }
 
   private void settle(double freeShare, boolean idle) throws AshlarException {
-    Set<Long> current = guests.stream().map(guest -> guest.epoch).collect(Collectors.toSet());
+    Set<Epoch> current = guests.stream().map(guest -> guest.epoch).collect(Collectors.toSet());
     family.store.setCurrent(current);
     family.keepOnly(
         Stream.concat(current.stream(), snapshots.stream().map(Snapshot::epoch))

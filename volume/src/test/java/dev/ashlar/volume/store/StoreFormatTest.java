@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.engine.MemoryLog;
 import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.log.Epoch;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -42,7 +43,7 @@ final class StoreFormatTest {
       }
     }
     family.reopen();
-    List<Long> epochs = family.store.root().epochs().stream().sorted().toList();
+    List<Epoch> epochs = family.store.root().epochs().stream().sorted().toList();
     Tags first = new Tags(new int[BLOCKS]);
     Arrays.fill(first.blocks(), 1);
     Tags second = first.copy();
