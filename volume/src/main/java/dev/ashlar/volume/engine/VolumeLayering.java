@@ -3,10 +3,12 @@ package dev.ashlar.volume.engine;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import dev.ashlar.volume.log.BaseImage;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.log.LogFile;
 import dev.ashlar.volume.log.LogSource;
+import dev.ashlar.volume.log.LogTail;
 import dev.ashlar.volume.log.LogWriter;
 import dev.ashlar.volume.log.SegmentTable;
 import dev.ashlar.volume.map.BlockMap;
@@ -81,6 +83,7 @@ record VolumeLayering(
   @Override
   public void rebase(LogBase next) throws AshlarException {
     VolumeState state = state();
+    state.change(() -> requireSuccessor(state.tail, next));
     BaseImage image = state.openImage(Objects.requireNonNull(file), next);
     state.change(() -> {
       state.image = image;
@@ -94,6 +97,18 @@ record VolumeLayering(
       state.checkpoint();
     });
     Objects.requireNonNull(writer).flush();
+  }
+
+  /** The log frees everything before the floor, so the new base must have all of that. */
+  private static void requireSuccessor(LogTail tail, LogBase next) {
+    LogBase present = tail.base();
+    boolean keepsContent =
+        !present.hasData() || (next.hasData() && next.floor() >= present.floor());
+    Invariant.check(
+        keepsContent && next.floor() <= tail.end(),
+        () ->
+            "A volume's log of %d blocks is to replace its base %s with %s"
+                .formatted(tail.end(), present, next));
   }
 
   @Override

@@ -6,6 +6,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import dev.ashlar.protocol.internal.names.ReservedNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand.UnlinkStoreFiles;
@@ -77,9 +78,7 @@ public record VolumeDirectory(AshlarFileSystem fs, World world, long inode) {
    * file ever gets its name, and no volume's data depends on it.
    */
   public void unlink(StoreName name) throws AshlarException {
-    if (name.isLinked()) {
-      throw new IllegalArgumentException(name + " can be removed only under a condition");
-    }
+    Invariant.check(!name.isLinked(), () -> name + " is to be removed without a condition");
     Calls.attempt(() -> fs.unlink(inode, name.toString()), ErrorCode.NOT_FOUND);
   }
 

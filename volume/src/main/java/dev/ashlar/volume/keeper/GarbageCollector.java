@@ -2,6 +2,7 @@ package dev.ashlar.volume.keeper;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.files.StoreName;
+import dev.ashlar.volume.files.VolumeDirectory;
 import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.store.Store;
 import java.util.List;
@@ -43,6 +44,9 @@ record GarbageCollector(long id, Inventory inventory, StoreHandle handle, Sweepe
       return Result.POSTPONED;
     }
     StoreReferences.Garbage garbage = garbage(announced, waiting);
+    GarbageCheck check = check();
+    check.requireUnused(garbage.epochs(), announced);
+    check.requireUnused(garbage.files());
     List<StoreName> links = garbage.files().stream().filter(StoreName::isLinked).toList();
     if (store != null
         && (!links.isEmpty() || !garbage.epochs().isEmpty() || !garbage.logs().isEmpty())) {
@@ -69,5 +73,15 @@ record GarbageCollector(long id, Inventory inventory, StoreHandle handle, Sweepe
     StoreReferences.Garbage garbage = handle.needs().garbage(announced, handle.hasRoot());
     garbage.files().removeAll(waiting);
     return garbage;
+  }
+
+  private GarbageCheck check() {
+    List<GarbageCheck.User> users =
+        inventory.logs().stream()
+            .filter(log -> log.base().hasData() && log.base().store() == id)
+            .map(log -> new GarbageCheck.User(log.name, log.volume, log.base().epoch()))
+            .toList();
+    List<StoreName> links = inventory.links(id).stream().map(VolumeDirectory.Link::name).toList();
+    return new GarbageCheck(users, links, handle.root()::hasLane);
   }
 }

@@ -107,6 +107,7 @@ final class LogImport implements AutoCloseable {
       open.store.commit();
       open.noteLog(frozen.name(), pinned.getFirst().reader().attr());
     }
+    open.store.requireCommitted(epoch);
     return Optional.of(
         new BaseNotice(
             new LogBase(open.id, epoch, log.blocks()),

@@ -2,6 +2,7 @@ package dev.ashlar.volume.keeper;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
@@ -23,6 +24,9 @@ record SnapshotStub(VolumeDirectory directory, Inventory.Log snapshot, long stor
 
   /** Fails with CONFLICT unless the snapshot still has the expected version. */
   void write(Epoch epoch, long volumeBytes, long expectedVersion) throws AshlarException {
+    Invariant.check(
+        snapshot.role == Inventory.Role.SNAPSHOT,
+        () -> "The log " + snapshot.name + " is to be emptied, but is no snapshot");
     AshlarFileSystem fs = directory.fs();
     LogBase base = new LogBase(store, epoch, 0);
     StoreName stub =

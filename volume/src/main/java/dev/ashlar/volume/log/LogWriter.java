@@ -4,6 +4,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import dev.ashlar.protocol.internal.storage.WriteTuning;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -272,6 +273,13 @@ public final class LogWriter {
   }
 
   private void write(Batch batch) throws AshlarException {
+    for (long segment : batch.punches) {
+      Invariant.check(
+          segment + segments.segmentBlocks() <= batch.start,
+          () ->
+              "The checkpoint at %d of a volume's log is to free the segment at %d, which does not lie before it"
+                  .formatted(batch.start, segment));
+    }
     // A segment must begin a new chunk. An early upload of this batch has already begun one. If
     // that upload was lost with the lease, the new lease has no open chunk or journal to end.
     if (writtenEnd > 0 && startsSegment(batch) && batch.start >= aheadEnd) {

@@ -48,6 +48,17 @@ record IndexReader(LogSource file, PageCache cache) {
     return slot;
   }
 
+  /** The lowest position of a page and of the pages below it. Only branches are read. */
+  long firstPosition(PageRef top, int height) throws AshlarException {
+    long first = top.blocks() == 0 ? Long.MAX_VALUE : top.position();
+    if (height > 0) {
+      for (IndexPage.Child child : ((IndexPage.Branch) page(top)).children()) {
+        first = Math.min(first, firstPosition(child.page(), height - 1));
+      }
+    }
+    return first;
+  }
+
   static Slot child(Slot parent, IndexPage.Branch branch, int index) {
     List<IndexPage.Child> children = branch.children();
     return new Slot(

@@ -1,5 +1,6 @@
 package dev.ashlar.volume.store;
 
+import dev.ashlar.protocol.internal.errors.Invariant;
 import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.NumberList;
 import java.util.Collection;
@@ -88,6 +89,32 @@ public final class Lineage {
       }
     }
     lines.keySet().retainAll(needed);
+  }
+
+  /**
+   * Checks that every epoch is younger than its ancestors, and that the kept epochs lie on their
+   * lines. A sweep relies on both when it decides that no epoch sees a version.
+   */
+  void requireOrdered(Collection<Epoch> kept) {
+    lines.forEach((first, line) ->
+        Invariant.check(
+            has(line.parent)
+                && line.parent.number() < first
+                && first <= line.last
+                && line.last <= lastNumber,
+            () ->
+                "The epochs %d to %d of a volume's store do not lie between their parent %s and the newest epoch %d"
+                    .formatted(first, line.last, line.parent, lastNumber)));
+    for (Epoch epoch : kept) {
+      Invariant.check(
+          has(epoch), () -> "A volume's store keeps the epoch " + epoch + " without its ancestry");
+    }
+  }
+
+  private boolean has(Epoch epoch) {
+    Line line = lines.get(epoch.line());
+    return epoch.isEmpty()
+        || (line != null && epoch.line() <= epoch.number() && epoch.number() <= line.last);
   }
 
   void encode(NumberList out) {

@@ -84,8 +84,20 @@ final class Segments {
     ends.merge(lane, Math.ceilDiv(offset, (long) BLOCKS * BLOCK_BYTES) * BLOCKS, Math::max);
   }
 
+  /** Checks that no segment lies beyond the end of a lane, where data is punched or overwritten. */
+  void requireNoneAfterEnd(int lane) {
+    long end = LanePosition.pack(lane, ends.getOrDefault(lane, 0L));
+    Long later = segments.ceilingKey(end);
+    Invariant.check(
+        later == null || LanePosition.laneOf(later) != lane,
+        () ->
+            "Lane %d of a volume's store has a segment at or after its end at byte %d"
+                .formatted(lane, endOffset(lane)));
+  }
+
   /** Adds an empty segment at the end of a lane. */
   Segment add(int lane) {
+    requireNoneAfterEnd(lane);
     long place = ends.merge(lane, (long) BLOCKS, Long::sum) - BLOCKS;
     Segment segment = new Segment(LanePosition.pack(lane, place));
     segments.put(segment.start, segment);

@@ -3,6 +3,7 @@ package dev.ashlar.volume.store;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogBase;
 import java.util.ArrayList;
@@ -44,6 +45,9 @@ public final class Store {
   private @Nullable Viewers viewers;
   private long freedBlocks;
 
+  /** The epochs that the last commit keeps. */
+  private Set<Epoch> committed;
+
   public Store(StoreFiles files, long cacheBytes, int pageRows, LongSupplier unixSeconds)
       throws AshlarException {
     this.files = files;
@@ -58,11 +62,13 @@ public final class Store {
     for (int lane : files.lanes()) { // an interrupted writer may have left data at the end
       long end = segments.endOffset(lane);
       long size = files.laneBytes(lane);
+      segments.requireNoneAfterEnd(lane);
       if (size > end) {
         files.lane(lane).punch(end, size - end);
       }
       segments.skipTo(lane, size);
     }
+    committed = root.epochs();
     punch(segments.dead()); // the last commit lists those that it was about to punch
   }
 
@@ -106,6 +112,7 @@ public final class Store {
 
   Viewers viewers() {
     if (viewers == null) {
+      root.lineage.requireOrdered(root.kept.keySet());
       viewers = new Viewers(root.lineage, root.kept.keySet(), current);
     }
     return viewers;
@@ -145,6 +152,13 @@ public final class Store {
 
   /** Gives up epochs. The next sweep frees the versions that only they have seen. */
   public void release(Set<Epoch> epochs) {
+    for (StoreRoot.AbsorbedLog log : root.logs) {
+      Invariant.check(
+          !epochs.contains(log.epoch()),
+          () ->
+              "A volume's store is to release the epoch %s, with which it still compares logs"
+                  .formatted(log.epoch()));
+    }
     Map<Epoch, StoreRoot.State> released = new TreeMap<>(root.kept);
     released.keySet().retainAll(epochs);
     root.kept.keySet().removeAll(epochs);
@@ -169,6 +183,25 @@ public final class Store {
     return blocks;
   }
 
+  /** Checks that an epoch survives a crash, before a log gives up its own copy of the data. */
+  public void requireCommitted(Epoch epoch) {
+    Invariant.check(
+        epoch.isEmpty() || (committed.contains(epoch) && root.keeps(epoch)),
+        () ->
+            "A log is to build on the epoch %s, which its store does not keep durably"
+                .formatted(epoch));
+  }
+
+  /** Checks that the tree has no page before a position, up to which the index is to be freed. */
+  void requirePagesFrom(long position) throws AshlarException {
+    long first = reader.firstPosition(root.tree.root(), root.tree.height());
+    Invariant.check(
+        first >= position,
+        () ->
+            "The index of a volume's store is to be freed up to block %d, but has a page at %d"
+                .formatted(position, first));
+  }
+
   public void commit() throws AshlarException {
     files.syncLanes();
     List<Segments.Segment> dead = segments.dead();
@@ -182,6 +215,7 @@ public final class Store {
     root.segments = index.append(segments.encode(), 0);
     index.appendRoot();
     files.syncIndex();
+    committed = root.epochs();
     punch(dead);
     freedBlocks += dead.stream().mapToLong(each -> each.written).sum();
   }

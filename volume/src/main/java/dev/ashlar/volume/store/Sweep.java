@@ -287,6 +287,9 @@ public final class Sweep {
       store.commit();
       return;
     }
+    if (compactBefore > 0) {
+      store.requirePagesFrom(compactBefore);
+    }
     StoreRoot root = store.root;
     root.kept.replaceAll((epoch, state) ->
         counted.contains(epoch)
