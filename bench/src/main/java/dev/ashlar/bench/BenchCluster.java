@@ -4,7 +4,6 @@ import dev.ashlar.bench.Testbed.Timed;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.launcher.local.ClusterDirectory;
-import dev.ashlar.launcher.local.Processes;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.linux.MountEntry;
 import dev.ashlar.protocol.security.Credentials;
@@ -141,10 +140,11 @@ sealed class BenchCluster extends Testbed permits HostCluster, ReferenceCluster 
 
   /** All servers, and the maintenance processes of the masters. */
   List<Long> pids() throws IOException {
-    return Processes.running(new ClusterDirectory(dir)).values().stream()
-        .flatMap(server -> Stream.concat(Stream.of(server), server.children()))
-        .map(ProcessHandle::pid)
-        .toList();
+    return new ClusterDirectory(dir)
+        .processes().values().stream()
+            .flatMap(server -> Stream.concat(Stream.of(server), server.children()))
+            .map(ProcessHandle::pid)
+            .toList();
   }
 
   /** SIGKILL; completes when the process is gone, and its ports are free. */
@@ -160,7 +160,7 @@ sealed class BenchCluster extends Testbed permits HostCluster, ReferenceCluster 
   }
 
   ProcessHandle process(String name) throws IOException {
-    ProcessHandle process = Processes.running(new ClusterDirectory(dir)).get(name);
+    ProcessHandle process = new ClusterDirectory(dir).processes().get(name);
     if (process == null) {
       throw new IOException(name + " does not run: see logs/" + name + ".log in " + dir);
     }
@@ -255,7 +255,7 @@ sealed class BenchCluster extends Testbed permits HostCluster, ReferenceCluster 
   }
 
   @Override
-  void remove() throws IOException {
+  public void remove() throws IOException {
     for (String volume : mapped) {
       run("volume", "unmap", "--force", volume);
     }

@@ -2,7 +2,6 @@ package dev.ashlar.bench;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.launcher.local.ClusterDirectory;
-import dev.ashlar.launcher.local.Processes;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.ClusterStatus;
 import java.io.IOException;
@@ -155,7 +154,7 @@ final class HostCluster extends BenchCluster {
     requireNotStopped();
     for (Map.Entry<String, List<String>> server : commands.entrySet()) {
       String name = server.getKey();
-      if (!Processes.running(directory).containsKey(name)) {
+      if (!directory.processes().containsKey(name)) {
         started.put(name, spawn(server.getValue(), directory.log(name)));
       }
     }
@@ -175,7 +174,7 @@ final class HostCluster extends BenchCluster {
   }
 
   private boolean allDisksAreUp() throws IOException {
-    if (Processes.running(directory).size() < commands.size()) {
+    if (directory.processes().size() < commands.size()) {
       return false;
     }
     try (AshlarFileSystem files = connect()) {

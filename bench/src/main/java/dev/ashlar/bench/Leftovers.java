@@ -8,23 +8,29 @@ import org.jspecify.annotations.NullMarked;
 /** Removes the clusters that are still running when a benchmark is interrupted. Thread-safe. */
 @NullMarked
 final class Leftovers {
-  private static final Set<Testbed> CLUSTERS = new HashSet<>();
+  private static final Set<Removable> CLUSTERS = new HashSet<>();
   private static boolean exiting;
 
   static {
     Runtime.getRuntime().addShutdownHook(new Thread(Leftovers::removeAll, "bench-cleanup"));
   }
 
+  /** A cluster with its processes and its directory. */
+  interface Removable {
+    /** Is called once. */
+    void remove() throws IOException;
+  }
+
   private Leftovers() {}
 
-  static synchronized void add(Testbed cluster) throws IOException {
+  static synchronized void add(Removable cluster) throws IOException {
     if (exiting) {
       throw new IOException("Interrupted");
     }
     CLUSTERS.add(cluster);
   }
 
-  static synchronized void remove(Testbed cluster) throws IOException {
+  static synchronized void remove(Removable cluster) throws IOException {
     if (CLUSTERS.remove(cluster)) {
       cluster.remove();
     }
@@ -35,7 +41,7 @@ final class Leftovers {
     if (!CLUSTERS.isEmpty()) {
       ProcessHandle.current().descendants().forEach(ProcessHandle::destroyForcibly);
     }
-    for (Testbed cluster : CLUSTERS) {
+    for (Removable cluster : CLUSTERS) {
       try {
         cluster.remove();
       } catch (IOException e) {

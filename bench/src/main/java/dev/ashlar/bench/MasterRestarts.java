@@ -83,10 +83,6 @@ record MasterRestarts(Settings settings, BenchCluster cluster, AshlarFileSystem 
 
   /** Changes the recorded boot id, and evicts the master's files from the page cache. */
   private void imitateReboot(Path master) throws IOException {
-    Path boot = master.resolve("live/boot");
-    if (Files.exists(boot)) {
-      Files.writeString(boot, "another boot"); // releases up to 0.3.0
-    }
     Path acknowledgementFile = master.resolve("promises");
     byte[] bytes = Files.readAllBytes(acknowledgementFile);
     for (int slot : SLOTS) {

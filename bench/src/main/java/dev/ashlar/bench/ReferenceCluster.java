@@ -4,7 +4,6 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.launcher.local.ClusterDirectory;
 import dev.ashlar.launcher.local.ClusterSettings;
 import dev.ashlar.launcher.local.LocalServers;
-import dev.ashlar.launcher.local.Processes;
 import dev.ashlar.launcher.local.Readiness;
 import dev.ashlar.launcher.local.ServerSettings;
 import dev.ashlar.linux.LocalFiles;
@@ -78,7 +77,7 @@ final class ReferenceCluster extends BenchCluster {
     LocalServers servers = new LocalServers(directory, layout);
     Map<String, Process> fresh = new HashMap<>();
     for (LocalServers.Member member : servers.all()) {
-      if (!Processes.running(directory).containsKey(member.name())) {
+      if (!directory.processes().containsKey(member.name())) {
         ProcessKind kind = member.master() ? ProcessKind.MASTER : ProcessKind.CHUNK_SERVER;
         fresh.put(member.name(), start(kind, member.name(), servers.arguments(member)));
       }

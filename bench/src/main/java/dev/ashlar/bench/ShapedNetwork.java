@@ -1,7 +1,8 @@
 package dev.ashlar.bench;
 
+import dev.ashlar.linux.Programs;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -107,13 +108,8 @@ final class ShapedNetwork {
   }
 
   private static String run(long namespace, String command) throws IOException {
-    ProcessBuilder builder = new ProcessBuilder(enter(namespace).toArray(String[]::new));
-    builder.command().addAll(List.of(command.split(" ", -1)));
-    Process process = builder.redirectErrorStream(true).start();
-    String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    if (process.onExit().join().exitValue() != 0) {
-      throw new IOException(command + " failed: " + output.strip());
-    }
-    return output;
+    List<String> words = new ArrayList<>(enter(namespace));
+    words.addAll(List.of(command.split(" ", -1)));
+    return Programs.run(words).checked(command);
   }
 }

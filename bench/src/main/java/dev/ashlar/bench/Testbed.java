@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
 /**
  * A system under measurement: a directory, and the processes, mounts and devices that end with it.
  */
-abstract class Testbed implements AutoCloseable {
+abstract class Testbed implements AutoCloseable, Leftovers.Removable {
   static final long COMMAND_SECONDS = 1800;
 
   final Path dir;
@@ -124,8 +124,8 @@ abstract class Testbed implements AutoCloseable {
     }
   }
 
-  /** Only for {@link Leftovers}, which does it once. */
-  void remove() throws IOException {
+  @Override
+  public void remove() throws IOException {
     releaseResources();
     LocalFiles.delete(dir);
   }

@@ -24,7 +24,6 @@ import org.jspecify.annotations.NullMarked;
 final class VolumeSnapshotCase {
   static final int DEFAULT_MIB = 320;
   static final int MIN_MIB = 10;
-  static final List<String> OPERATIONS = List.of("snapshot", "clone", "rollback", "removal");
 
   private static final VolumeRef MAPPED = new VolumeRef("many-chunks", "");
 

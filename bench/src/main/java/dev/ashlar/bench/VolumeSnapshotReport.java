@@ -15,6 +15,8 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 record VolumeSnapshotReport(Map<String, Result> small, Map<String, Result> large) {
+  static final List<String> OPERATIONS = List.of("snapshot", "clone", "rollback", "removal");
+
   private static final double MAX_SPACE_RATIO = 1.4;
 
   /** Four segments. */
@@ -41,7 +43,7 @@ record VolumeSnapshotReport(Map<String, Result> small, Map<String, Result> large
       check(scan, "with-snapshots", MAX_READ_RATIO * scan.figure("without-snapshots"), failures);
     }
     checkConstant("metadata", "rows/snapshot", failures);
-    for (String operation : VolumeSnapshotCase.OPERATIONS) {
+    for (String operation : OPERATIONS) {
       for (String figure : List.of("entries", "entries-with-job", "rows")) {
         checkConstant(operation, figure, failures);
       }

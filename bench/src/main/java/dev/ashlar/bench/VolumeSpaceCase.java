@@ -1,10 +1,10 @@
 package dev.ashlar.bench;
 
+import dev.ashlar.linux.Programs;
 import dev.ashlar.protocol.Policy;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -94,14 +94,9 @@ final class VolumeSpaceCase {
 
   /** The bytes that the local file system has allocated to the chunk servers. */
   private long diskBytes() throws IOException {
-    Process du =
-        new ProcessBuilder("du", "-sk", settings.dir().resolve("servers").toString())
-            .redirectError(ProcessBuilder.Redirect.DISCARD)
-            .start(); // files vanish while it runs
-    try (InputStream output = du.getInputStream()) {
-      return Long.parseLong(
-              new String(output.readAllBytes(), StandardCharsets.UTF_8).split("\t", -1)[0])
-          << 10;
-    }
+    // Files vanish while it runs, so its exit code says nothing.
+    String output =
+        Programs.run(List.of("du", "-sk", settings.dir().resolve("servers").toString())).output();
+    return Long.parseLong(output.split("\t", -1)[0]) << 10;
   }
 }

@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.launcher.local.ClusterDirectory;
-import dev.ashlar.launcher.local.Processes;
 import dev.ashlar.testing.JavaProcess;
 import dev.ashlar.testing.Ports;
 import java.io.ByteArrayOutputStream;
@@ -65,7 +64,7 @@ final class BenchTest {
         new ProcessBuilder(command).redirectError(dir.resolve("errors").toFile()).start();
     try {
       assertTrue(bench.inputReader().readLine().startsWith("memory"));
-      var servers = Processes.running(new ClusterDirectory(cluster)).values();
+      var servers = new ClusterDirectory(cluster).processes().values();
       assertEquals(3, servers.size());
       bench.destroy();
       assertTrue(bench.waitFor(2, TimeUnit.MINUTES));

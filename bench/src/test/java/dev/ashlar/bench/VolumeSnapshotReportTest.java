@@ -18,7 +18,7 @@ final class VolumeSnapshotReportTest {
             Result.of("space-at-rest").with("distinct-MiB", 1000).with("used-MiB", 1500),
             Result.of("scan-requests").with("without-snapshots", 50).with("with-snapshots", 100),
             Result.of("metadata").with("rows/snapshot", 5));
-    return Stream.concat(others, VolumeSnapshotCase.OPERATIONS.stream().map(Result::of))
+    return Stream.concat(others, VolumeSnapshotReport.OPERATIONS.stream().map(Result::of))
         .collect(Collectors.toMap(Result::name, result -> result));
   }
 

@@ -147,7 +147,7 @@ final class AotTraining implements AutoCloseable {
   private static void transferLeadership(
       LocalServers.Member master, ClusterSettings settings, Terminal terminal) {
     String[] command = {"masters", "transfer", master.name(), "--cluster", settings.address()};
-    var _ = Main.program(terminal).run(command);
+    var _ = Commands.program(terminal).run(command);
   }
 
   private Process record(Kind kind, List<String> arguments) throws IOException {

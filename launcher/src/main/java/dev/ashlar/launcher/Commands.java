@@ -7,6 +7,8 @@ import dev.ashlar.block.mapping.MappedDevices;
 import dev.ashlar.block.mapping.MappingMetrics;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Program;
+import dev.ashlar.cli.ProgramInfo;
+import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.admin.DiskCommand;
 import dev.ashlar.cli.command.ClientCommands;
 import dev.ashlar.cli.fill.FillCommand;
@@ -150,5 +152,10 @@ public final class Commands {
         Stream.of(names.split(" ", -1))
             .map(name -> Objects.requireNonNull(byName.remove(name), name))
             .toList());
+  }
+
+  /** Returns the dispatcher with all commands. */
+  public static Program program(Terminal terminal) {
+    return new Program(sections(), terminal, ProgramInfo.VERSION);
   }
 }

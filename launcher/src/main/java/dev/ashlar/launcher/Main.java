@@ -2,8 +2,6 @@ package dev.ashlar.launcher;
 
 import dev.ashlar.block.mapping.ClientShutdown;
 import dev.ashlar.block.mapping.MappingProcesses;
-import dev.ashlar.cli.Program;
-import dev.ashlar.cli.ProgramInfo;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.process.ProcessSetup;
 import dev.ashlar.cli.process.ShutdownHook;
@@ -50,11 +48,6 @@ public final class Main {
     if (arguments.length > 0 && MappingProcesses.COMMANDS.contains(arguments[0])) {
       return MappingProcesses.run(List.of(arguments), terminal);
     }
-    return program(terminal).run(arguments);
-  }
-
-  /** Returns the dispatcher with all commands. */
-  public static Program program(Terminal terminal) {
-    return new Program(Commands.sections(), terminal, ProgramInfo.VERSION);
+    return Commands.program(terminal).run(arguments);
   }
 }

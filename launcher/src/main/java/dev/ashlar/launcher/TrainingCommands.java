@@ -38,7 +38,7 @@ final class TrainingCommands {
     for (int i = 0; i < SMALL_FILES; i++) {
       Files.write(tree.resolve("f" + i), new byte[i << 10]);
     }
-    Program program = Main.program(silent(cluster, terminal));
+    Program program = Commands.program(silent(cluster, terminal));
     for (List<String> commandLine :
         List.of(
             List.of("help"),

@@ -35,7 +35,7 @@ record CommandResult(int exit, String output) {
         Stream.of(line.split(" "))
             .map(word -> word.replace("$D", dir.toString()))
             .toArray(String[]::new);
-    int exit = Main.program(terminal(output, environment)).run(words);
+    int exit = Commands.program(terminal(output, environment)).run(words);
     return new CommandResult(exit, output.toString(UTF_8));
   }
 

@@ -176,7 +176,8 @@ class ConfigFileTest {
             false,
             false,
             Map.of("HOME", "/home/u"));
-    int exit = Main.program(terminal).run(command, "--config", file.toString(), "--check-config");
+    int exit =
+        Commands.program(terminal).run(command, "--config", file.toString(), "--check-config");
     String output = bytes.toString(StandardCharsets.UTF_8).replace('\n', '|');
     assertEquals(exitCode, exit, output);
     return output;

@@ -72,7 +72,7 @@ final class HealthCommandsTest {
             false,
             false,
             Map.of("ASHLAR_CLUSTER", master));
-    int exit = Main.program(terminal).run(line.split(" "));
+    int exit = Commands.program(terminal).run(line.split(" "));
     return new Result(exit, bytes.toString(StandardCharsets.UTF_8));
   }
 

@@ -18,8 +18,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Stores a backup of the metadata as a file on the cluster's own disks, and tells each disk where
- * it is. This serves clusters without an archive: those whose leader is older than 0.7.0, and those
- * that have turned it off.
+ * it is. This serves clusters that have turned their archive off.
  */
 public final class StoredBackup {
   private static final Logger LOG = LoggerFactory.getLogger(StoredBackup.class);

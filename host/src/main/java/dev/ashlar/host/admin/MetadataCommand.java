@@ -23,7 +23,6 @@ import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.master.backup.BackupFile;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.state.migration.OldBackups;
-import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
@@ -179,7 +178,7 @@ public final class MetadataCommand extends CompoundCommand {
       Optional<BackupInfo> archived =
           file == null ? new ArchiveWaits(admin).awaitCurrent() : Optional.empty();
       if (archived.isPresent()) {
-        out.println("Backed up " + describe(archived.get()));
+        out.println("Backed up " + RecoverySurvey.describe(archived.get()));
         out.println(
             "The archive on the disks follows every change within seconds, and needs no pin.");
         return;
@@ -192,7 +191,7 @@ public final class MetadataCommand extends CompoundCommand {
                 ? StoredBackup.take(admin, id, pin, progress::warn, progress::bytes)
                 : write(connection.fs(), id, file, pin, progress);
       }
-      out.println("Backed up " + describe(info));
+      out.println("Backed up " + RecoverySurvey.describe(info));
       out.println(
           admin.protection().pins().stream()
               .filter(p -> p.backup() == id)
@@ -207,12 +206,16 @@ public final class MetadataCommand extends CompoundCommand {
 
   private static void verify(Invocation in) throws UsageException, IOException {
     if (!in.operands().isEmpty()) {
-      in.terminal().out().println("The backup is intact: " + describe(BackupFile.verify(file(in))));
+      in.terminal()
+          .out()
+          .println("The backup is intact: " + RecoverySurvey.describe(BackupFile.verify(file(in))));
       return;
     }
     try (Connection connection = Connection.open(in)) {
       BackupInfo info = new ArchiveWaits(connection.fs().admin()).test();
-      in.terminal().out().println("The archive on the disks restores " + describe(info));
+      in.terminal()
+          .out()
+          .println("The archive on the disks restores " + RecoverySurvey.describe(info));
     }
   }
 
@@ -269,7 +272,7 @@ public final class MetadataCommand extends CompoundCommand {
       BackupInfo info = survey.run();
       for (Path target : targets) {
         survey.writeTo(target, false);
-        out.println("Restored " + describe(info) + " into " + target);
+        out.println("Restored " + RecoverySurvey.describe(info) + " into " + target);
       }
       advise(info, out);
     }
@@ -289,7 +292,7 @@ public final class MetadataCommand extends CompoundCommand {
     BackupInfo info = BackupFile.verify(file);
     for (Path target : targets) {
       RestoredDirectory.create(file, target);
-      out.println("Restored " + describe(info) + " into " + target);
+      out.println("Restored " + RecoverySurvey.describe(info) + " into " + target);
     }
     advise(info, out);
   }
@@ -305,16 +308,6 @@ public final class MetadataCommand extends CompoundCommand {
       out.println(
           "Revoke again the certificates, and remove again the S3 keys, that were invalidated after this backup.");
     }
-  }
-
-  static String describe(BackupInfo info) {
-    return "the metadata of cluster "
-        + Long.toHexString(info.cluster())
-        + " ("
-        + Plural.of(info.files(), "file")
-        + ", "
-        + Instant.ofEpochSecond(info.timeMs() / 1000)
-        + ")";
   }
 
   private static void decide(Invocation in, RecoveryRequest request, String consequence)

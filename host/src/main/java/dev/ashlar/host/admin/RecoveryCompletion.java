@@ -7,11 +7,11 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.fsck.RollbackFindings;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.host.previous.PreviousRelease;
 import dev.ashlar.maintenance.ArchiveWaits;
 import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.concurrent.Retry;
@@ -141,7 +141,7 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
   /** Below feature level 8, a query just before the plain request checks the condition. */
   private String decide(RecoveryReply.State begun, RecoveryRequest guarded, RecoveryRequest plain)
       throws AshlarException {
-    boolean mastersCheck = fs.featureLevel() >= FeatureLevel.GUARDED_RECOVERY;
+    boolean mastersCheck = !PreviousRelease.ignoresRecoveryIdentity(fs.featureLevel());
     if (!mastersCheck) {
       state().requireRecoveryOf(begun);
     }

@@ -14,6 +14,7 @@ import dev.ashlar.master.state.HistoryTable;
 import dev.ashlar.master.state.table.Rows;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import dev.ashlar.protocol.internal.job.ProgressMeter;
 import dev.ashlar.protocol.message.ChunkReply;
@@ -22,6 +23,7 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.RecoveryReply;
+import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
@@ -31,6 +33,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -238,12 +241,7 @@ public final class RecoverySurvey implements AutoCloseable {
   }
 
   private void report(RecoveredState state) {
-    print(
-        "The newest state comes from "
-            + origin
-            + ": "
-            + MetadataCommand.describe(state.info())
-            + ".");
+    print("The newest state comes from " + origin + ": " + describe(state.info()) + ".");
     long seconds =
         disks.values().stream()
             .filter(disk -> disk.cluster() == state.info().cluster())
@@ -293,5 +291,15 @@ public final class RecoverySurvey implements AutoCloseable {
       newest.close();
     }
     LocalFiles.discard(scratch);
+  }
+
+  static String describe(BackupInfo info) {
+    return "the metadata of cluster "
+        + Long.toHexString(info.cluster())
+        + " ("
+        + Plural.of(info.files(), "file")
+        + ", "
+        + Instant.ofEpochSecond(info.timeMs() / 1000)
+        + ")";
   }
 }

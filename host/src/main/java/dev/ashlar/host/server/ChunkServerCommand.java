@@ -127,8 +127,7 @@ public final class ChunkServerCommand extends DescribedCommand {
     }
     Path mastersFile = a.path("masters-file");
     String description = "Chunk server " + config.name();
-    HttpSettings http =
-        HttpOption.read(a, HttpOption.CHUNK_SERVER_PORT, a.ownAddress("listen", DEFAULT_PORT));
+    HttpSettings http = a.http(HttpOption.CHUNK_SERVER_PORT, a.ownAddress("listen", DEFAULT_PORT));
     a.requireProtection(
         config.disks().stream().map(disk -> disk.path()).toList(),
         DiskHome::exists,

@@ -28,7 +28,7 @@ public final class HttpOption implements GatewayMonitor.Factory {
   public static final int MASTER_PORT = 7429;
   public static final int CHUNK_SERVER_PORT = 7439;
   static final int GATEWAY_PORT = 7449;
-  private static final String NAMES = "http-names";
+  static final String NAMES = "http-names";
 
   /** Starts a server and adds it to the monitor, if there is one. */
   interface Start {
@@ -48,16 +48,6 @@ public final class HttpOption implements GatewayMonitor.Factory {
         .addOption(
             CommandOptions.value(
                 NAMES, "NAME,...", "further host names under which --http is reached"));
-  }
-
-  /** For a server that is known to the cluster as {@code ownAddress}. Null if HTTP is off. */
-  static @Nullable HttpSettings read(ServerArguments arguments, int defaultPort, String ownAddress)
-      throws UsageException {
-    List<Setting> names = arguments.list(NAMES);
-    arguments.show(NAMES, names.stream().map(Setting::text).toList());
-    Setting address = arguments.optional(NAME);
-    arguments.show(NAME, List.of(address == null ? OFF : address.text()));
-    return parse(address, defaultPort, names, host(ownAddress));
   }
 
   @Override
@@ -85,7 +75,7 @@ public final class HttpOption implements GatewayMonitor.Factory {
     return parse(flag(NAME, address), MASTER_PORT, List.of(), LOOPBACK);
   }
 
-  private static @Nullable HttpSettings parse(
+  static @Nullable HttpSettings parse(
       @Nullable Setting address, int defaultPort, List<Setting> aliases, String ownHost)
       throws UsageException {
     if (address == null || address.text().equalsIgnoreCase(OFF)) {
@@ -107,7 +97,7 @@ public final class HttpOption implements GatewayMonitor.Factory {
     return Setting.flag("--" + name, text.strip());
   }
 
-  private static String host(String address) {
+  static String host(String address) {
     return address.substring(0, address.lastIndexOf(':'));
   }
 

@@ -169,7 +169,7 @@ public final class MasterCommand extends DescribedCommand {
       Encryption.require(config.dir());
     }
     Start start = prepare(a, config, RunningMaster.Jobs.OWN_PROCESS);
-    HttpSettings http = HttpOption.read(a, HttpOption.MASTER_PORT, config.clientAddress());
+    HttpSettings http = a.http(HttpOption.MASTER_PORT, config.clientAddress());
     a.requireProtection(
         List.of(config.dir()),
         directory -> !MasterIdentity.nameOf(directory).isEmpty(),

@@ -331,4 +331,13 @@ public final class ServerArguments {
     effective.forEach((key, values) ->
         values.forEach(v -> in.terminal().out().println(key + "=" + ValueSyntax.quote(v))));
   }
+
+  /** For a server that is known to the cluster as {@code ownAddress}. Null if HTTP is off. */
+  @Nullable HttpSettings http(int defaultPort, String ownAddress) throws UsageException {
+    List<Setting> names = list(HttpOption.NAMES);
+    show(HttpOption.NAMES, names.stream().map(Setting::text).toList());
+    Setting address = optional(HttpOption.NAME);
+    show(HttpOption.NAME, List.of(address == null ? HttpOption.OFF : address.text()));
+    return HttpOption.parse(address, defaultPort, names, HttpOption.host(ownAddress));
+  }
 }

@@ -62,7 +62,7 @@ public final class DiskActions {
             "add [NEW]...",
             "add disks to this host: blank devices, directories, or disks moved from another host of the cluster",
             in -> change(in, null, in.operands()),
-            ServerSetup.SSD,
+            DiskOptions.SSD,
             Plan.DRY_RUN),
         Action.of(
             "replace DISK NEW",
@@ -74,7 +74,7 @@ public final class DiskActions {
 
   private void change(Invocation in, @Nullable String replaced, List<String> added)
       throws UsageException, IOException, InterruptedException {
-    List<DiskDir> sources = ServerSetup.withSsds(host, in, "NEW", new ArrayList<>(added));
+    List<DiskDir> sources = DiskOptions.withSsds(host, in, "NEW", new ArrayList<>(added));
     if (sources.isEmpty()) {
       throw new UsageException("Name at least one disk, as NEW or with --ssd");
     }

@@ -45,7 +45,7 @@ record DiskErasure(Host host) {
     }
     if (host.machine.isMounted(point)
         || Host.lines(host.fstab).stream()
-            .anyMatch(line -> Storage.hasField(line, 1, point.toString()))) {
+            .anyMatch(line -> BootEntries.hasField(line, 1, point.toString()))) {
       throw new FailedException(
           "%s is in use at %s: replace or retire the disk first".formatted(device, point));
     }

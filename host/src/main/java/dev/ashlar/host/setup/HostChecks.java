@@ -360,7 +360,7 @@ final class HostChecks {
                 + ShellWords.command("systemctl reload %s", Host.SERVER_UNIT));
       }
       for (String line : Host.lines(host.fstab)) {
-        if (Storage.hasField(line, 1, disk.path().toString())
+        if (BootEntries.hasField(line, 1, disk.path().toString())
             && !line.matches(".*\\b(nofail|noauto)\\b.*")) {
           problem(
               "If " + disk.path() + " dies, this host does not boot",

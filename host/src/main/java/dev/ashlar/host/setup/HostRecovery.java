@@ -115,7 +115,7 @@ final class HostRecovery {
     Path directory =
         in.has("master-disk")
             ? storage.addMaster(
-                ServerSetup.disks(host, in, "--master-disk", List.of(in.text("master-disk", "")))
+                DiskOptions.disks(host, in, "--master-disk", List.of(in.text("master-disk", "")))
                     .getFirst()
                     .path(),
                 () -> name)

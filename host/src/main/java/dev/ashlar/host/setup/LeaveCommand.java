@@ -101,7 +101,7 @@ public final class LeaveCommand extends DescribedCommand {
     Optional<Inventory.Server> server = cluster.server(name);
     // A line "NAME ADDRESS" for each host that the cluster may forget before it is fully retired.
     Path leaving = host.pending.resolve("leaving-hosts");
-    Predicate<String> isNote = line -> Storage.hasField(line, 0, name);
+    Predicate<String> isNote = line -> BootEntries.hasField(line, 0, name);
     Optional<String> noted =
         Host.lines(leaving).stream()
             .filter(isNote)
@@ -215,7 +215,7 @@ public final class LeaveCommand extends DescribedCommand {
   }
 
   private static boolean usesCluster(String fstabLine) {
-    return Storage.hasField(fstabLine, 2, "ashlar")
+    return BootEntries.hasField(fstabLine, 2, "ashlar")
         || fstabLine.strip().startsWith("/run/ashlar-volumes/");
   }
 

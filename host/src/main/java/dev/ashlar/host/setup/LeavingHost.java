@@ -4,7 +4,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.admin.Drains;
 import dev.ashlar.host.admin.SecurityCommand;
-import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.host.previous.PreviousRelease;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.KnownHost;
 import java.io.IOException;
@@ -21,7 +21,7 @@ import java.util.List;
 record LeavingHost(Cluster cluster, KnownHost host, boolean mastersCheck, long issuedUntilMs) {
   static LeavingHost find(Cluster cluster, String name) throws IOException {
     KnownHost host = new KnownHost(name, diskIds(cluster, name));
-    boolean mastersCheck = cluster.masters().featureLevel() >= FeatureLevel.GUARDED_HOSTS;
+    boolean mastersCheck = !PreviousRelease.ignoresHostIdentity(cluster.masters().featureLevel());
     return new LeavingHost(
         cluster, host, mastersCheck, mastersCheck ? cluster.masters().issuedUntilMs(name) : 0);
   }

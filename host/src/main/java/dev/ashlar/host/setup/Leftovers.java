@@ -68,7 +68,7 @@ record Leftovers(Host host, EarlierData earlier, List<DiskDir> configured) {
     for (DiskDir disk : disks) {
       Path path = disk.path();
       boolean isUnmounted =
-          Storage.isMountPoint(host, path.toString()) && !host.machine.isMounted(path);
+          BootEntries.isMountPoint(host, path.toString()) && !host.machine.isMounted(path);
       if (!isConfigured(path) || (gone.contains(path) && !isUnmounted)) {
         return gone;
       }

@@ -8,7 +8,6 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.ObjectStore;
 import dev.ashlar.client.Paths;
 import dev.ashlar.host.setup.HostChecks.Finding;
-import dev.ashlar.protocol.internal.process.ClientProcess;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.security.Credentials;
@@ -18,8 +17,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -40,18 +37,6 @@ final class ProductionAdvice {
             precautions(cluster).stream(),
             cluster.openBuckets().stream().map(ProductionAdvice::aboutOpenBucket))
         .toList();
-  }
-
-  /** The default directory of the buckets, and those of the gateways that run. */
-  static Set<String> bucketRoots(List<ClientProcess> processes) {
-    Set<String> roots = new TreeSet<>(Set.of(ObjectStore.DEFAULT_ROOT));
-    for (ClientProcess process : processes) {
-      int end = process.detail().lastIndexOf(" at "); // a gateway reports "ROOT at ADDRESS"
-      if (process.kind().equals("s3") && process.detail().startsWith("/") && end > 0) {
-        roots.add(Paths.normalize(process.detail().substring(0, end)));
-      }
-    }
-    return roots;
   }
 
   /** The root of this host's gateway service, if it has one, whether or not the service runs. */

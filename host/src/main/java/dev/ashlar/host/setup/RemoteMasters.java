@@ -10,6 +10,8 @@ import dev.ashlar.cli.status.ProcessesQuery;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.tree.Subtrees;
+import dev.ashlar.client.ObjectStore;
+import dev.ashlar.client.Paths;
 import dev.ashlar.host.admin.Confirmation;
 import dev.ashlar.host.admin.RecoveryCompletion;
 import dev.ashlar.host.admin.RecoverySources;
@@ -25,6 +27,7 @@ import dev.ashlar.protocol.internal.disk.DiskDetails;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.job.ProgressMeter;
 import dev.ashlar.protocol.internal.notify.NotifyTarget;
+import dev.ashlar.protocol.internal.process.ClientProcess;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Attr;
@@ -53,6 +56,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
@@ -124,7 +128,7 @@ record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Mas
 
   /** The paths of the buckets whose modes let a group or all users list them. */
   private List<String> openBuckets(List<String> configured) throws AshlarException {
-    Set<String> roots = ProductionAdvice.bucketRoots(ProcessesQuery.fetch(fs.admin()).clients());
+    Set<String> roots = bucketRoots(ProcessesQuery.fetch(fs.admin()).clients());
     roots.addAll(configured);
     List<String> open = new ArrayList<>();
     for (String root : roots) {
@@ -273,5 +277,17 @@ record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Mas
   @Override
   public void close() {
     fs.close();
+  }
+
+  /** The default directory of the buckets, and those of the gateways that run. */
+  static Set<String> bucketRoots(List<ClientProcess> processes) {
+    Set<String> roots = new TreeSet<>(Set.of(ObjectStore.DEFAULT_ROOT));
+    for (ClientProcess process : processes) {
+      int end = process.detail().lastIndexOf(" at "); // a gateway reports "ROOT at ADDRESS"
+      if (process.kind().equals("s3") && process.detail().startsWith("/") && end > 0) {
+        roots.add(Paths.normalize(process.detail().substring(0, end)));
+      }
+    }
+    return roots;
   }
 }

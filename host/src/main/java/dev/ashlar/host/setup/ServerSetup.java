@@ -7,16 +7,13 @@ import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.config.Setting;
 import dev.ashlar.cli.config.ValueSyntax;
 import dev.ashlar.cli.remote.HostDefaults;
-import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.PeerFile;
-import dev.ashlar.protocol.internal.text.SafeText;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -26,11 +23,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.commons.cli.Option;
@@ -48,12 +43,6 @@ final class ServerSetup {
 
   static final String BELONGS_ELSEWHERE =
       "This host already belongs to a cluster: run 'ashlar leave' first, with --force if that cluster is gone";
-
-  static final Option SSD =
-      CommandOptions.repeated(
-          "ssd",
-          "DISK",
-          "an SSD, as a blank device or a directory: it stores journals and the policies that end in @ssd");
 
   static final Option ADDRESS =
       CommandOptions.value(
@@ -104,7 +93,7 @@ final class ServerSetup {
             "disk",
             "DISK",
             "a blank device, which is formatted, a directory, or an earlier disk; repeat for each disk"),
-        SSD,
+        DiskOptions.SSD,
         CommandOptions.value(
             "master-disk",
             "DISK",
@@ -112,38 +101,6 @@ final class ServerSetup {
         ADDRESS,
         CommandOptions.flag("encrypt", "put the disks and the metadata on LUKS, and refuse others"),
         Plan.DRY_RUN);
-  }
-
-  /** The disks in {@code texts}, and then those of --ssd, which are appended to the list. */
-  static List<DiskDir> withSsds(Host host, Invocation in, String where, List<String> texts)
-      throws UsageException, IOException {
-    List<DiskDir> disks = new ArrayList<>(disks(host, in, where, texts));
-    texts.addAll(in.has("ssd") ? List.of(in.line().getOptionValues("ssd")) : List.of());
-    disks(host, in, "--ssd", texts).stream()
-        .skip(disks.size())
-        .forEachOrdered(disk -> disks.add(disk.withSsd(true)));
-    return disks;
-  }
-
-  /** Parses disks, and refuses two names for one device. */
-  static List<DiskDir> disks(Host host, Invocation in, String where, List<String> texts)
-      throws UsageException, IOException {
-    List<DiskDir> disks =
-        new DiskSyntax(in.terminal()::variable)
-            .disks(texts.stream().map(text -> Setting.flag(where, text)).toList());
-    Set<Object> seen = new HashSet<>();
-    for (DiskDir disk : disks) {
-      Path path = disk.path();
-      if (SafeText.hasControls(path.toString())) {
-        throw new UsageException(where + ": the path of a disk must not hold control characters");
-      }
-      if (Files.exists(path)
-          && !seen.add(
-              host.machine.isBlockDevice(path) ? host.machine.deviceId(path) : path.toRealPath())) {
-        throw new UsageException(where + ": " + path + " is named twice");
-      }
-    }
-    return disks;
   }
 
   void run() throws UsageException, IOException, InterruptedException {
@@ -154,11 +111,11 @@ final class ServerSetup {
     }
     List<String> texts =
         new ArrayList<>(in.has("disk") ? List.of(in.line().getOptionValues("disk")) : List.of());
-    List<DiskDir> sources = withSsds(host, in, "--disk", texts);
+    List<DiskDir> sources = DiskOptions.withSsds(host, in, "--disk", texts);
     Path masterSource = null;
     if (in.has("master-disk")) {
       texts.add(in.text("master-disk", ""));
-      masterSource = disks(host, in, "--master-disk", texts).getLast().path();
+      masterSource = DiskOptions.disks(host, in, "--master-disk", texts).getLast().path();
     }
     checkEarlierSetup();
     if (master == null) {

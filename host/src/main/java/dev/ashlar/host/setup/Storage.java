@@ -23,7 +23,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -38,7 +37,6 @@ import org.jspecify.annotations.Nullable;
  * @param earlier decides whether the files on a disk may be used
  */
 record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
-  private static final String MOUNT_POINTS = "/srv/ashlar";
   private static final String STATE = "/var/lib/ashlar";
   private static final String MASTER_IMAGE = "/var/lib/ashlar-master.luks";
   private static final long MAX_IMAGE_BYTES = 32L << 30;
@@ -56,9 +54,6 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
 
   /** The boot waits this long for a device, and then goes on without it. */
   private static final String OPTIONAL = "nofail,x-systemd.device-timeout=30s";
-
-  /** A damaged file system becomes read-only, so that its disk still serves reads. */
-  static final String ON_ERRORS = "errors=remount-ro";
 
   private record Signature(String type, String uuid, String label) {
     boolean isOurs() {
@@ -134,7 +129,7 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
   /** Plans a directory beside that of an earlier master, and returns it. */
   Path addMasterBeside(Path old, String name) throws IOException {
     Path home = old.resolve("..").normalize();
-    boolean isDevice = isMountPoint(host, home.toString());
+    boolean isDevice = BootEntries.isMountPoint(host, home.toString());
     if (isDevice ? !host.machine.isMounted(home) : !Files.isDirectory(home)) {
       throw new FailedException(
           home + " is missing: mount the master's device, or name another with --master-disk");
@@ -202,7 +197,7 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
       List<Signature> found = signatures(host, source);
       if (found.isEmpty()
           || !found.getFirst().isOurs()
-          || !isAttached(mountPoint(host, found.getFirst().uuid))) {
+          || !isAttached(BootEntries.mountPoint(host, found.getFirst().uuid))) {
         new DeviceProbe(host).release();
         host.machine.requireUnused(source, MIN_BYTES);
       }
@@ -210,7 +205,7 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
     }
     // This class creates the directory of its mount points, so a disk may lie in it before that.
     Path parent = source.resolve("..").normalize();
-    if (parent.equals(host.path(MOUNT_POINTS))) {
+    if (parent.equals(host.path(BootEntries.MOUNT_POINTS))) {
       parent = Mount.nearestExisting(parent);
     }
     if (Files.exists(source)
@@ -246,7 +241,8 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
     }
     check.read(source);
     if (host.machine.isMounted(real)
-        && Host.lines(host.fstab).stream().noneMatch(line -> hasField(line, 1, real.toString()))) {
+        && Host.lines(host.fstab).stream()
+            .noneMatch(line -> BootEntries.hasField(line, 1, real.toString()))) {
       plan.warn(
           source + " has no line in " + host.fstab + ", so it may be missing after a reboot",
           "Add one, or unmount it and name its device");
@@ -312,29 +308,20 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
             .run(List.of("lsblk", "--noheadings", "--output=MOUNTPOINT", device.toString()))
             .output()
             .lines()
-            .filter(point -> isMountPoint(host, point))
+            .filter(point -> BootEntries.isMountPoint(host, point))
             .toList();
     if (mounted.size() == 1) {
       return Path.of(mounted.getFirst());
     }
     List<Signature> found = signatures(host, device);
     return found.size() == 1 && found.getFirst().isOurs()
-        ? mountPoint(host, found.getFirst().uuid)
+        ? BootEntries.mountPoint(host, found.getFirst().uuid)
         : null;
   }
 
   /** Whether a directory lies on a device that has been prepared, or in another directory. */
   static boolean holds(Host host, Path source, Path directory) throws IOException {
     return directory.startsWith(Objects.requireNonNullElse(mountPointOf(host, source), source));
-  }
-
-  /** Whether a path is one at which this class mounts devices. */
-  static boolean isMountPoint(Host host, String path) {
-    return path.matches(Pattern.quote(host.path(MOUNT_POINTS) + "/") + "\\p{XDigit}{8}");
-  }
-
-  static Path mountPoint(Host host, String uuid) {
-    return host.path(MOUNT_POINTS).resolve(uuid.substring(0, 8));
   }
 
   /** The name of the decrypted device. It has no dash, which systemd would escape. */
@@ -379,13 +366,13 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
     if (encrypted
         && !Files.exists(key())
         && Host.lines(host.crypttab).stream()
-            .anyMatch(line -> hasField(line, 2, key().toString()))) {
+            .anyMatch(line -> BootEntries.hasField(line, 2, key().toString()))) {
       throw new FailedException(
           key()
               + " is missing, so this host's disks cannot be unlocked: restore it from its backup");
     }
     String uuid = found.isEmpty() ? UUID.randomUUID().toString() : found.getFirst().uuid;
-    Path point = mountPoint(host, uuid);
+    Path point = BootEntries.mountPoint(host, uuid);
     if (encrypted
         && !found.isEmpty()
         && !host.succeeds(
@@ -482,14 +469,14 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
 
   /** Unlocks a device as the boot will, and returns the decrypted one. */
   private String unlock(Path device, String uuid) throws IOException {
-    Path point = mountPoint(host, uuid);
+    Path point = BootEntries.mountPoint(host, uuid);
     boolean image = device.equals(host.path(MASTER_IMAGE));
     String source = image ? device.toString() : "UUID=" + uuid;
     // A trim would release the space that is reserved for the image.
     String options = (image ? "luks,headless," : "luks,discard,headless,") + OPTIONAL;
     host.edit(
         host.crypttab,
-        line -> hasField(line, 0, mapping(point)),
+        line -> BootEntries.hasField(line, 0, mapping(point)),
         String.join(" ", mapping(point), source, key().toString(), options));
     host.run("systemctl", "daemon-reload");
     host.run("systemctl", "start", unlockUnit(point));
@@ -507,9 +494,9 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
     Host.makeDirectory(point, 0755);
     host.edit(
         host.fstab,
-        line -> hasField(line, 1, point.toString()),
+        line -> BootEntries.hasField(line, 1, point.toString()),
         "%s %s ext4 noatime,nosuid,nodev,%s,%s,x-systemd.before=%s 0 2"
-            .formatted(source, point, ON_ERRORS, OPTIONAL, unit));
+            .formatted(source, point, BootEntries.ON_ERRORS, OPTIONAL, unit));
     host.run("systemctl", "daemon-reload");
     if (!host.machine.isMounted(point)) {
       host.run(
@@ -525,11 +512,6 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
     Libc.chmod(point, 0750);
   }
 
-  static boolean hasField(String line, int index, String value) {
-    String[] fields = line.strip().split("\\s+", -1);
-    return fields.length > index && !fields[0].startsWith("#") && fields[index].equals(value);
-  }
-
   /**
    * Unmounts and locks a device that this class has prepared. Its data stays.
    *
@@ -537,15 +519,15 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
    */
   static void release(Host host, Path point, Plan.Work stopUsing)
       throws UsageException, IOException, InterruptedException {
-    if (!isMountPoint(host, point.toString())) {
+    if (!BootEntries.isMountPoint(host, point.toString())) {
       stopUsing.run();
       return;
     }
     boolean encrypted = Files.exists(decrypted(host, point));
     if (Files.exists(host.crypttab)) {
-      host.edit(host.crypttab, line -> hasField(line, 0, mapping(point)));
+      host.edit(host.crypttab, line -> BootEntries.hasField(line, 0, mapping(point)));
     }
-    host.edit(host.fstab, line -> hasField(line, 1, point.toString()));
+    host.edit(host.fstab, line -> BootEntries.hasField(line, 1, point.toString()));
     stopUsing.run();
     boolean released = unmount(host, point);
     if (encrypted && released) {

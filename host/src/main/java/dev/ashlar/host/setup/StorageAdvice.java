@@ -80,19 +80,19 @@ record StorageAdvice(Host host, BiConsumer<String, String> problems) {
   void checkBootEntries() throws IOException {
     for (String line : Host.lines(host.fstab)) {
       String[] fields = line.strip().split("\\s+", -1);
-      if (Storage.hasField(line, 2, "ext4")
-          && Storage.isMountPoint(host, fields[1])
+      if (BootEntries.hasField(line, 2, "ext4")
+          && BootEntries.isMountPoint(host, fields[1])
           && !(line.contains("errors=") && fields.length > 5 && !fields[5].equals("0"))) {
         problems.accept(
             "After damage, " + fields[1] + " would still be written to, or never be checked",
             "In its line in %s, add the option %s and set the last field to 2. That takes effect at the next boot"
-                .formatted(host.fstab, Storage.ON_ERRORS));
+                .formatted(host.fstab, BootEntries.ON_ERRORS));
       }
     }
     for (String line : Host.lines(host.crypttab)) {
       if (line.matches("ashlar_\\p{XDigit}{8}\\s+UUID=.*") && !line.contains("discard")) {
         String id = line.split("[_\\s]", -1)[1];
-        Path point = Storage.mountPoint(host, id);
+        Path point = BootEntries.mountPoint(host, id);
         if (host.machine.medium(point) != Medium.ROTATING) {
           problems.accept(
               "The encrypted device of " + point + " is never trimmed",

@@ -450,7 +450,8 @@ final class FakeMachine implements Machine {
       for (DiskDir disk : host.requireServer(terminal).disks()) {
         assertFalse(facts.containsKey("foreign-owner " + facts.get("mount " + disk.path())));
         if (facts.putIfAbsent("disk " + NAME + " " + disk.path(), "active") == null) {
-          assertTrue(isMounted(disk.path()) || !Storage.isMountPoint(host, disk.path().toString()));
+          assertTrue(
+              isMounted(disk.path()) || !BootEntries.isMountPoint(host, disk.path().toString()));
           Files.writeString(disk.path().resolve("disk.identity"), "1");
         }
       }

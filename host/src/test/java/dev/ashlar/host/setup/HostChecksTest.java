@@ -106,7 +106,7 @@ class HostChecksTest {
   void openBucketsAreSoughtBelowTheRootOfEachGateway() {
     assertEquals(
         Set.of("/buckets", "/look at me"),
-        ProductionAdvice.bucketRoots(
+        RemoteMasters.bucketRoots(
             List.of(
                 new ClientProcess("s3", "h", 1, "", "/look at me/ at 127.0.0.1:9000"),
                 new ClientProcess("mount", "h", 2, "", "/home on /mnt at noon"))));

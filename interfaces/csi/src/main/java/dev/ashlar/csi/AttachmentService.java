@@ -39,7 +39,7 @@ record AttachmentService(Cluster cluster) {
           Requirements.access(request.getVolumeCapability(), request.getVolumeContextMap());
       Attachments.Attachment found = cluster.attachments(id).attach(node, access);
       if (!found.node().equals(node)) {
-        throw Refusals.attached(id, found.node());
+        throw id.attachedTo(found.node());
       }
       if (found.access() != access) {
         throw Refusals.of(

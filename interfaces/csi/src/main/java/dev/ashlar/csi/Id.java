@@ -3,7 +3,10 @@ package dev.ashlar.csi;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.volume.catalog.VolumeRef;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import java.util.HexFormat;
 import java.util.Locale;
 import java.util.Optional;
@@ -66,6 +69,17 @@ record Id(Kind kind, String name, String snapshot) {
   /** The key from which {@link #fresh} has made this id. */
   String key() {
     return SUFFIX.matcher(name).replaceFirst("");
+  }
+
+  /** The error for a volume that another node has. */
+  StatusRuntimeException attachedTo(String node) {
+    return Refusals.of(
+        Status.FAILED_PRECONDITION,
+        this
+            + " is attached to the node "
+            + node
+            + ". If that node no longer exists, run "
+            + ShellWords.command("ashlar volume detach --force %s", name));
   }
 
   Id at(String snapshotName) {

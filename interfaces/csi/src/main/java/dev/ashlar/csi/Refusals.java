@@ -4,7 +4,6 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.text.ShellWords;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.util.concurrent.TimeoutException;
@@ -23,16 +22,6 @@ final class Refusals {
 
   static StatusRuntimeException notFound(String subject) {
     return of(Status.NOT_FOUND, subject + " does not exist");
-  }
-
-  static StatusRuntimeException attached(Id id, String node) {
-    return of(
-        Status.FAILED_PRECONDITION,
-        id
-            + " is attached to the node "
-            + node
-            + ". If that node no longer exists, run "
-            + ShellWords.command("ashlar volume detach --force %s", id.name()));
   }
 
   static String required(String field, String value) {

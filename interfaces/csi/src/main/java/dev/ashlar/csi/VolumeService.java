@@ -244,7 +244,7 @@ record VolumeService(Cluster cluster) {
     List<Attachments.Attachment> users =
         id.kind() == Id.Kind.BLOCK ? cluster.attachments(id).some() : List.of();
     if (!users.isEmpty()) {
-      throw Refusals.attached(id, users.getFirst().node());
+      throw id.attachedTo(users.getFirst().node());
     }
   }
 

@@ -63,7 +63,7 @@ public final class AshlarMount implements Closeable {
         new Inodes(
             root,
             posix,
-            cacheNames ? Inodes.TTL : Duration.ZERO,
+            cacheNames ? KernelCaching.TTL : Duration.ZERO,
             new LastAttributes(),
             temporary,
             new SnapshotNodes(fs.snapshots()::ownerOf),

@@ -28,7 +28,6 @@ record Inodes(
     SnapshotNodes snapshots,
     MovedDirectories moved,
     RecentLookups recent) {
-  static final Duration TTL = Duration.ofMillis(500);
   private static final int SECTOR = 512;
 
   long inode(long node) {
@@ -61,7 +60,7 @@ record Inodes(
 
   /** Describes an inode for a reply that lets the kernel cache its attributes but no name. */
   NodeInfo describe(Attr attr) throws AshlarException {
-    return describe(attr, Duration.ZERO, TTL);
+    return describe(attr, Duration.ZERO, KernelCaching.TTL);
   }
 
   /** Like {@link #describe(Attr)}, but also lets the kernel cache its name for {@code nameTtl}. */
@@ -70,7 +69,7 @@ record Inodes(
     boolean cached =
         nameTtl.isPositive()
             && recent.cache(new Entry(parent, name), attr.inode(), System.nanoTime());
-    return describe(attr, cached ? nameTtl : Duration.ZERO, TTL);
+    return describe(attr, cached ? nameTtl : Duration.ZERO, KernelCaching.TTL);
   }
 
   NodeInfo describe(Attr a, Duration entryTtl, Duration attributeTtl) throws AshlarException {

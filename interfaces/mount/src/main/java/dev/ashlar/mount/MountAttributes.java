@@ -67,7 +67,7 @@ record MountAttributes(
     HandleTable.RecentOpen open = handles.recentOpen(inode);
     Duration age = open == null ? RECENT : Duration.ofNanos(System.nanoTime() - open.startedNs());
     if (open != null && age.compareTo(RECENT) < 0) {
-      return inodes.describe(open.file().attr(), Duration.ZERO, Inodes.TTL.minus(age));
+      return inodes.describe(open.file().attr(), Duration.ZERO, KernelCaching.TTL.minus(age));
     }
     boolean bounded = node == FuseFileSystem.ROOT && retry.timeout().compareTo(LONG_TIMEOUT) > 0;
     return inodes.describe(

@@ -24,7 +24,7 @@ final class RecentLookups {
   private static final int MAX_CACHED = 65_536;
 
   /** How long the kernel may use a cached name, with a margin for the reply that gave it. */
-  private static final Duration CACHED_WINDOW = Inodes.TTL.multipliedBy(3).dividedBy(2);
+  private static final Duration CACHED_WINDOW = KernelCaching.TTL.multipliedBy(3).dividedBy(2);
 
   /** The id of all threads outside the mount's PID namespace. Their lookups are interleaved. */
   private static final int UNKNOWN_THREAD = 0;

@@ -24,7 +24,7 @@ class MovedDirectoriesTest {
   private long lookup(Entry entry) {
     FileStat.Time time = FileStat.Time.ofNanos(0);
     FileStat stat = new FileStat(INODE, 0, 0, 040755, 2, 0, 0, 0, time, time, time);
-    NodeInfo found = new NodeInfo(INODE, stat, Duration.ZERO, Inodes.TTL);
+    NodeInfo found = new NodeInfo(INODE, stat, Duration.ZERO, KernelCaching.TTL);
     return moved.lookedUp(THREAD, entry, found, System.nanoTime()).node();
   }
 

@@ -1,36 +1,22 @@
 package dev.ashlar.s3;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
-
-import dev.ashlar.protocol.message.ObjectReply;
-import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
 import dev.ashlar.s3.wire.XmlElement;
 import dev.ashlar.s3.wire.XmlWriter;
 import java.io.IOException;
-import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /** The canned ACLs "private" and "public-read" of buckets and objects. */
 record Acls(Storage storage) {
-  static final byte[] PUBLIC = "public-read".getBytes(US_ASCII);
   private static final String ALL_USERS = "http://acs.amazonaws.com/groups/global/AllUsers";
-
-  static boolean isPublic(Request request) {
-    return "public-read".equalsIgnoreCase(request.header("x-amz-acl"));
-  }
-
-  static boolean isPublic(ObjectReply.@Nullable Node node) {
-    return node != null && Arrays.equals(node.xattr(Xattrs.ACL), PUBLIC);
-  }
 
   void get(Call call) throws IOException {
     XmlWriter xml =
         Call.addOwner(new XmlWriter("AccessControlPolicy"), "Owner").start("AccessControlList");
-    if (isPublic(storage.require(call, List.of(Xattrs.ACL)).node())) {
+    if (CannedAcl.isPublic(storage.require(call, List.of(Xattrs.ACL)).node())) {
       startGrant(xml, "Group").add("URI", ALL_USERS).end().add("Permission", "READ").end();
     }
     call.response()
@@ -46,19 +32,19 @@ record Acls(Storage storage) {
     return xml.start("Grant").start("Grantee").type(type);
   }
 
-  /** PutObjectAcl and PutBucketAcl. {@link Routes} has checked the value of x-amz-acl. */
+  /** PutObjectAcl and PutBucketAcl. The route has checked the value of x-amz-acl. */
   void put(Call call) throws IOException {
     StoredObject target = storage.require(call, List.of(Xattrs.ACL));
     byte[] body = call.body(Call.SMALL_DOCUMENT_BYTES);
     if ((call.request().header("x-amz-acl") == null) == (body.length == 0)) {
       throw otherAcl();
     }
-    boolean wanted = body.length == 0 ? isPublic(call.request()) : grantsPublicRead(body);
+    boolean wanted = body.length == 0 ? CannedAcl.isPublic(call.request()) : grantsPublicRead(body);
     if (wanted) {
       new PublicAccess(storage).requireAllowed(call, PublicAccessBlock.BLOCK_ACLS);
     }
-    if (wanted != isPublic(target.node())) {
-      storage.setXattr(call, target.attr().inode(), Xattrs.ACL, wanted ? PUBLIC : null);
+    if (wanted != CannedAcl.isPublic(target.node())) {
+      storage.setXattr(call, target.attr().inode(), Xattrs.ACL, wanted ? CannedAcl.PUBLIC : null);
     }
     call.response().send(200);
   }
@@ -83,6 +69,6 @@ record Acls(Storage storage) {
   }
 
   private static S3Exception otherAcl() {
-    return Routes.unsupported("An ACL other than 'private' and 'public-read'");
+    return S3Error.unsupported("An ACL other than 'private' and 'public-read'");
   }
 }

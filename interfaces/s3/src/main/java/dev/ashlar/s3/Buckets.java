@@ -93,12 +93,12 @@ record Buckets(Storage storage) {
             ? List.<XmlElement>of()
             : XmlElement.parse(body, "CreateBucketConfiguration").children()) {
       if (!setting.name().equals("LocationConstraint")) {
-        throw Routes.unsupported(setting.name() + " in CreateBucketConfiguration");
+        throw S3Error.unsupported(setting.name() + " in CreateBucketConfiguration");
       }
     }
     boolean locks =
         "true".equalsIgnoreCase(call.request().header("x-amz-bucket-object-lock-enabled"));
-    if (locks || Acls.isPublic(call.request())) {
+    if (locks || CannedAcl.isPublic(call.request())) {
       call.access().requireWholeBucket();
     }
     if (locks) {}
@@ -133,8 +133,8 @@ record Buckets(Storage storage) {
     if (locks && !hasLock) {
       enableLock(call, bucket);
     }
-    if (Acls.isPublic(call.request()) && storage.fs().getattr(bucket).size() == 0) {
-      storage.setXattr(call, bucket, Xattrs.ACL, Acls.PUBLIC);
+    if (CannedAcl.isPublic(call.request()) && storage.fs().getattr(bucket).size() == 0) {
+      storage.setXattr(call, bucket, Xattrs.ACL, CannedAcl.PUBLIC);
     }
     call.response().headers().set("Location", "/" + Uris.encode(name));
     call.response().send(200);

@@ -132,7 +132,7 @@ final class Call implements AutoCloseable {
   /** Like {@link #body}, with the checksum of the request. */
   XmlElement document(String root, int maxBytes) throws IOException {
     var _ = payload.withChecksum(null);
-    return Understood.requireElements(XmlElement.parse(body(maxBytes), root));
+    return KnownElements.require(XmlElement.parse(body(maxBytes), root));
   }
 
   static XmlWriter addOwner(XmlWriter xml, String tag) {

@@ -4,6 +4,7 @@ import dev.ashlar.client.FileRange;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.s3.previous.PreviousRelease;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Checksum;
 import dev.ashlar.s3.wire.Request;
@@ -57,10 +58,12 @@ record Completion(Storage storage) {
         throw e;
       }
       digest = object.digest();
-      discardIfLeft(request);
+      if (PreviousRelease.keepsCompletedUploads(storage.fs())) {
+        discardIfLeft(request);
+      }
       ObjectVersion version = StoredObject.version(object.node());
       if (!version.isNull()) {
-        call.response().headers().set(Versioning.ID_HEADER, version.name());
+        call.response().headers().set(Response.VERSION_HEADER, version.name());
       }
     }
     call.response()
@@ -184,7 +187,7 @@ record Completion(Storage storage) {
     return whole;
   }
 
-  /** Below feature level 8, an earlier attempt may have stored the object and left the upload. */
+  /** An earlier attempt may have stored the object and left the upload. */
   private void discardIfLeft(Request request) {
     try {
       discard(new Uploads(storage).require(request));

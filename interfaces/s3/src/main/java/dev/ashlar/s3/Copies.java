@@ -92,7 +92,7 @@ record Copies(Storage storage) {
         storage.versions().open(name.bucket, name.key, name.version, StoredObject.DIGEST_ONLY)) {
       StoredObject source = checked(call, name, opened);
       FileRange range = range(request.header(SOURCE + "-range"), source);
-      if (range.length() > Puts.MAX_BYTES) {
+      if (range.length() > IncomingData.MAX_BYTES) {
         throw S3Error.ENTITY_TOO_LARGE.because("A part can have 5 GiB at most");
       }
       Algorithm algorithm = upload.algorithm();
@@ -135,7 +135,7 @@ record Copies(Storage storage) {
             .replaceFirst("^/", "")
             .split("\\?(?=versionId=)", 2);
     String version =
-        Versioning.id(uri.length == 1 ? null : Uris.parseQuery(uri[1]).get("versionId"));
+        RequestedVersion.id(uri.length == 1 ? null : Uris.parseQuery(uri[1]).get("versionId"));
     String[] path = Uris.decode(uri[0]).split("/", 2);
     if (path.length == 1 || path[1].isEmpty()) {
       throw S3Error.INVALID_ARGUMENT.because(SOURCE + " must be BUCKET/KEY");
@@ -148,7 +148,7 @@ record Copies(Storage storage) {
 
   private static StoredObject checked(Call call, Source name, ObjectStore.Opened opened)
       throws S3Exception {
-    StoredObject source = Versioning.require(opened.found(), name.version);
+    StoredObject source = RequestedVersion.require(opened.found(), name.version);
     if (source.node().xattr(ObjectVersion.XATTR) != null) {
       call.response()
           .headers()

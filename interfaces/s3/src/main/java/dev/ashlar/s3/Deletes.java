@@ -37,23 +37,23 @@ record Deletes(Storage storage) {
     Request request = call.request();
 
     if ("true".equalsIgnoreCase(request.header("x-minio-force-delete"))) {
-      throw Routes.unsupported("MinIO's forced deletion of all versions");
+      throw S3Error.unsupported("MinIO's forced deletion of all versions");
     }
     ObjectReply.Deleted deleted =
         delete(
             call,
             storage.bucket(request.bucket()),
             request.key(),
-            Versioning.id(request),
+            RequestedVersion.id(request),
             new Expected(
                 request.header("if-match"),
                 request.header("x-amz-if-match-size"),
                 request.header("x-amz-if-match-last-modified-time")));
     if (!deleted.version().isEmpty()) {
-      call.response().headers().set(Versioning.ID_HEADER, deleted.version());
+      call.response().headers().set(Response.VERSION_HEADER, deleted.version());
     }
     if (deleted.deleteMarker()) {
-      call.response().headers().set(Versioning.MARKER_HEADER, true);
+      call.response().headers().set(Response.MARKER_HEADER, true);
     }
     call.response().send(204);
   }
@@ -98,7 +98,7 @@ record Deletes(Storage storage) {
     if (found.object() != null && StoredObject.of(found) == null) {
       throw Preconditions.failed(); // a delete marker
     }
-    StoredObject object = Versioning.require(found, version);
+    StoredObject object = RequestedVersion.require(found, version);
     if (!expected.isMetBy(object)) {
       throw Preconditions.failed();
     }
@@ -127,7 +127,7 @@ record Deletes(Storage storage) {
           } catch (S3Exception e) {
             failures.put(i, e);
           } catch (AshlarException e) {
-            S3Exception failure = S3Exception.of(e);
+            S3Exception failure = S3Error.translate(e);
             if (failure.error() == S3Error.SERVICE_UNAVAILABLE) {
               throw failure; // each further key would wait as long
             }
@@ -170,7 +170,7 @@ record Deletes(Storage storage) {
         call,
         bucket,
         key,
-        Versioning.id(object.optional("VersionId")),
+        RequestedVersion.id(object.optional("VersionId")),
         new Expected(
             object.optional("ETag"), object.optional("Size"), object.optional("LastModifiedTime")));
   }

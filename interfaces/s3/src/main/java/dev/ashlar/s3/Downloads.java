@@ -38,7 +38,7 @@ record Downloads(Storage storage, Expirations expirations, KnownLosses losses) {
                 ? StoredObject.WITH_PARTS
                 : StoredObject.WITHOUT_PARTS);
     xattrs.addAll(Expirations.XATTRS);
-    String version = Versioning.id(request);
+    String version = RequestedVersion.id(request);
     try (ObjectStore.Opened opened =
         request.method().equals("HEAD")
             ? new ObjectStore.Opened(
@@ -47,11 +47,11 @@ record Downloads(Storage storage, Expirations expirations, KnownLosses losses) {
             : storage.versions().open(request.bucket(), request.key(), version, xattrs)) {
       boolean showsMissing = call.access().seesMissing() && StoredObject.of(opened.found()) == null;
       if (call.access().needsPublicAcl()
-          && !Acls.isPublic(opened.found().object())
+          && !CannedAcl.isPublic(opened.found().object())
           && !showsMissing) {
         throw Authenticator.anonymous();
       }
-      StoredObject object = Versioning.require(call, opened.found());
+      StoredObject object = RequestedVersion.require(call, opened.found());
 
       HttpHeaders headers = response.headers();
       describe(request, object, headers);

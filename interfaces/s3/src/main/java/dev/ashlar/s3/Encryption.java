@@ -49,7 +49,7 @@ final class Encryption {
 
   private void require(String algorithm) throws IOException {
     if (!algorithm.equals(AES256)) {
-      throw Routes.unsupported("Server-side encryption other than AES256");
+      throw S3Error.unsupported("Server-side encryption other than AES256");
     }
     if (!isEncrypted()) {
       throw S3Error.NOT_IMPLEMENTED.because(

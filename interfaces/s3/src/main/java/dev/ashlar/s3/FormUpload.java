@@ -6,6 +6,7 @@ import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.auth.Payload;
 import dev.ashlar.s3.auth.PostPolicy;
+import dev.ashlar.s3.auth.SigningRules;
 import dev.ashlar.s3.wire.FormReader;
 import dev.ashlar.s3.wire.LeadingSlashes;
 import dev.ashlar.s3.wire.Request;
@@ -55,7 +56,7 @@ final class FormUpload {
       call.access().requireBucket(request.bucket(), true);
       call.access().requireKey(request.key());
       routes.requireSupported(Understood.POST_OBJECT, call);
-      var _ = call.payload().limitedTo(Puts.MAX_BYTES).withChecksum(null);
+      var _ = call.payload().limitedTo(IncomingData.MAX_BYTES).withChecksum(null);
       String tagging = form.get("tagging");
       Metadata metadata =
           new Metadata(
@@ -137,7 +138,7 @@ final class FormUpload {
             new DefaultHttpHeaders());
     for (Map.Entry<String, String> field : form.entrySet()) {
       String name = field.getKey().equals("acl") ? "x-amz-acl" : field.getKey();
-      if (Authenticator.isAmzName(name)
+      if (SigningRules.isAmzName(name)
           || Metadata.STANDARD.contains(name)
           || name.equals("content-md5")) {
         put.addHeader(name, field.getValue());

@@ -102,7 +102,7 @@ record Listings(Storage storage) {
       throw S3Error.INVALID_ARGUMENT.because("version-id-marker needs a key-marker");
     }
     if (!marker.equals(ObjectVersion.NULL)) {
-      return marker.isEmpty() ? Long.MAX_VALUE : ObjectVersion.parseId(Versioning.id(marker));
+      return marker.isEmpty() ? Long.MAX_VALUE : ObjectVersion.parseId(RequestedVersion.id(marker));
     }
     ObjectReply.Node node =
         storage.resolve(request.bucket(), key, marker, List.of()).found().object();

@@ -144,12 +144,15 @@ record Locks(Storage storage) {
     Request request = call.request();
     ObjectReply.ResolvedObject resolved =
         storage.resolve(
-            request.bucket(), request.key(), Versioning.id(request), List.of(ObjectLock.XATTR));
+            request.bucket(),
+            request.key(),
+            RequestedVersion.id(request),
+            List.of(ObjectLock.XATTR));
     requireEnabled(resolved);
     if (call.request().method().equals("PUT")) { // the masters allow it, because the job needs it
       SideRoles.of(storage.fs(), resolved.found().bucket()).requireNoCopy();
     }
-    return Versioning.require(call, resolved.found());
+    return RequestedVersion.require(call, resolved.found());
   }
 
   private static void requireEnabled(ObjectReply.ResolvedObject resolved) throws S3Exception {
@@ -203,7 +206,7 @@ record Locks(Storage storage) {
     if ((held && !has.legalHold())
         || (retention.mode() != Mode.NONE
             && (retention.mode() != has.mode() || retention.untilMs() > has.untilMs()))) {
-      throw Routes.unsupported("Locking an upload after CreateMultipartUpload");
+      throw S3Error.unsupported("Locking an upload after CreateMultipartUpload");
     }
   }
 

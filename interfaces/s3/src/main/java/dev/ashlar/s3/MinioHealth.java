@@ -13,7 +13,7 @@ record MinioHealth(Storage storage) {
       Set.of(LIVE, "health/ready", "health/cluster", "health/cluster/read");
 
   static boolean matches(Request request) {
-    return PublicAccess.isRead(request)
+    return request.isRead()
         && PROBES.contains(request.key())
         && request.bucket().equals(BUCKET)
         && request.path().equals("/" + BUCKET + "/" + request.key());

@@ -45,8 +45,8 @@ record Multipart(Storage storage) {
             .create(
                 target.found().bucket(),
                 request.key(),
-                Acls.isPublic(request)
-                    ? metadata.toOptions().withXattr(Xattrs.ACL, Acls.PUBLIC)
+                CannedAcl.isPublic(request)
+                    ? metadata.toOptions().withXattr(Xattrs.ACL, CannedAcl.PUBLIC)
                     : metadata.toOptions(),
                 lock,
                 storage.classes().policy(request.header(StorageClasses.HEADER)),
@@ -94,7 +94,7 @@ record Multipart(Storage storage) {
   void uploadPart(Call call) throws IOException {
     int number = partNumber(call.request());
     Uploads.Upload upload = new Uploads(storage).require(call.request());
-    Puts.prepare(call, upload.algorithm());
+    IncomingData.prepare(call, upload.algorithm());
     long nowNs = storage.nowNs();
     try (FileWriter writer =
         storage
@@ -103,7 +103,7 @@ record Multipart(Storage storage) {
                 upload.directory(),
                 Uploads.partName(number),
                 upload.partOptions(nowNs).withExpectedSize(call.payload().length()))) {
-      Digest digest = Puts.receive(call, writer);
+      Digest digest = IncomingData.receive(call, writer);
       var _ = writer.commit(digest.addTo(CommitOptions.DEFAULT, writer.size(), nowNs));
       digest.addTo(call.response().headers());
     } catch (AshlarException e) {

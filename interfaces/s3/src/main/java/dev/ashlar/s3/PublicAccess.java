@@ -38,10 +38,6 @@ record PublicAccess(Storage storage) {
     }
   }
 
-  static boolean isRead(Request request) {
-    return request.method().equals("GET") || request.method().equals("HEAD");
-  }
-
   /**
    * Snapshots and changed response headers are never public. Only the policy's actions for versions
    * open a request with a version id.
@@ -68,7 +64,7 @@ record PublicAccess(Storage storage) {
         BucketPolicy.stored(
             bucket != null && usesPolicy ? bucket.xattr(Xattrs.POLICY) : null, request.bucket());
     boolean listable =
-        (usesAcls && Acls.isPublic(bucket)) || policy.allows(PolicyAction.LIST_BUCKET, path);
+        (usesAcls && CannedAcl.isPublic(bucket)) || policy.allows(PolicyAction.LIST_BUCKET, path);
     boolean readable =
         policy.allows(ofVersion ? PolicyAction.GET_OBJECT_VERSION : PolicyAction.GET_OBJECT, path);
     if (!ofVersion && (operation.equals("GetObject") || operation.equals("HeadObject"))) {

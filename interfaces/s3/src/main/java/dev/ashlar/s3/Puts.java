@@ -1,29 +1,16 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.client.FileWriter;
-import dev.ashlar.http.Exchange;
-import dev.ashlar.s3.auth.Payload;
 import dev.ashlar.s3.rules.LifecycleRule;
-import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Request;
-import dev.ashlar.s3.wire.S3Error;
-import dev.ashlar.s3.wire.S3Exception;
-import io.netty.handler.codec.http.HttpHeaders;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** PutObject. */
 record Puts(Storage storage, Expirations expirations) {
-  /** The largest upload in one request, as in S3. */
-  static final long MAX_BYTES = 5L << 30;
-
-  private static final int READ_AHEAD = 1 << 20;
 
   void put(Call call) throws IOException {
     Request request = call.request();
-    prepare(call, null);
+    IncomingData.prepare(call, null);
     Metadata metadata = Metadata.of(request);
     Target target = new Target(storage, call);
     List<LifecycleRule> rules = expirations.rules(target.bucket()); // cannot fail a stored object
@@ -31,38 +18,5 @@ record Puts(Storage storage, Expirations expirations) {
     Expirations.describe(
         call, rules, call.response().objectBytes(), metadata.tags(), _ -> storage.clock().millis());
     call.response().send(200);
-  }
-
-  /** Checks the headers of a request with data, before the client is told to send it. */
-  static void prepare(Call call, @Nullable Algorithm required) throws S3Exception {
-    HttpHeaders headers = call.request().headers();
-    if (!headers.contains("content-length") && !headers.contains("transfer-encoding")) {
-      throw S3Error.MISSING_CONTENT_LENGTH.because("The header Content-Length is missing");
-    }
-    var _ = call.payload().limitedTo(MAX_BYTES).withChecksum(required);
-  }
-
-  /** Writes and verifies the payload, and leaves the commit to the caller. */
-  static Digest receive(Call call, FileWriter writer) throws IOException {
-    Payload payload = call.payload();
-    writer.reserve(payload.length());
-    Exchange exchange = call.response().exchange();
-    exchange.onStall(() -> {
-      exchange.readAhead(Exchange.DEFAULT_READ_AHEAD);
-      call.releaseStreamSlot();
-      writer.pause();
-    });
-    try {
-      for (ByteBuffer data = payload.next(); data != null; data = payload.next()) {
-        if (writer.size() > READ_AHEAD && call.tryTakeStreamSlot()) {
-          exchange.readAhead(READ_AHEAD);
-        }
-        var _ = writer.write(data);
-      }
-    } finally {
-      exchange.onStall(null);
-    }
-    call.response().count(writer.size());
-    return Digest.of(payload.result());
   }
 }

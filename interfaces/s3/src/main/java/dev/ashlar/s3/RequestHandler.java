@@ -74,7 +74,7 @@ final class RequestHandler implements HttpServer.Handler {
         new MinioHealth(storage).answer(request, response);
         return;
       }
-      if (signature == null && (!storage.allowsPublic() || !PublicAccess.isRead(request))) {
+      if (signature == null && (!storage.allowsPublic() || !request.isRead())) {
         throw Authenticator.anonymous();
       }
       response.attribute(
@@ -114,7 +114,7 @@ final class RequestHandler implements HttpServer.Handler {
   private static S3Exception translate(Exception failure) {
     return switch (failure) {
       case S3Exception e -> e;
-      case AshlarException e -> S3Exception.of(e);
+      case AshlarException e -> S3Error.translate(e);
       case SocketTimeoutException e ->
           S3Error.REQUEST_TIMEOUT.because("The client has sent nothing for too long", e);
       case IOException e -> S3Error.INCOMPLETE_BODY.because("The transfer broke off", e);

@@ -22,6 +22,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The answer to one request. */
 final class Response {
+  static final String VERSION_HEADER = "x-amz-version-id";
+  static final String MARKER_HEADER = "x-amz-delete-marker";
+
   private static final byte[] EMPTY = {};
 
   private final Exchange exchange;
@@ -82,7 +85,7 @@ final class Response {
     if (request == null) {
       return fields(operation, "", "", "");
     }
-    String version = headers.get(Versioning.ID_HEADER, request.parameter("versionId"));
+    String version = headers.get(VERSION_HEADER, request.parameter("versionId"));
     return fields(operation, request.bucket(), request.key(), version);
   }
 

@@ -1,6 +1,6 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.s3.auth.Authenticator;
+import dev.ashlar.s3.auth.SigningRules;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
@@ -46,22 +46,17 @@ final class Routes {
           """
               .split("\\s+"));
 
-  @FunctionalInterface
-  interface Operation {
-    void run(Call call) throws IOException;
-  }
-
   record Route(String name, Operation operation) {
     void run(Routes routes, Call call) throws IOException {
       Request request = call.request();
       call.access().require(name, request);
       // If these were ignored, a write would lose its lock, or a part would replace the object.
       for (String parameter : request.query().keySet()) {
-        if (!PublicAccess.isRead(request)
-            && ((Authenticator.isAmzName(parameter) && request.headers().contains("authorization"))
+        if (!request.isRead()
+            && ((SigningRules.isAmzName(parameter) && request.headers().contains("authorization"))
                 || (parameter.equals("partNumber") && !name.startsWith("UploadPart"))
                 || (parameter.equals("x-id") && !request.parameter(parameter).equals(name)))) {
-          throw unsupported("The parameter '" + parameter + "'");
+          throw S3Error.unsupported("The parameter '" + parameter + "'");
         }
       }
       routes.requireSupported(name, call);
@@ -221,43 +216,39 @@ final class Routes {
         .forEach(name -> pattern.append('?').append(name));
     Route route = table.get(pattern.toString());
     if (route == null) {
-      throw unsupported(pattern.toString());
+      throw S3Error.unsupported(pattern.toString());
     }
     return route;
   }
 
   /** Links to objects may have any parameter with a value. */
   boolean selectsOperation(Request request, String name) {
-    boolean isLink = PublicAccess.isRead(request) && !request.key().isEmpty();
+    boolean isLink = request.isRead() && !request.key().isEmpty();
     return subresources.contains(name)
         || (UNIMPLEMENTED.contains(name) && (!isLink || request.parameter(name).isEmpty()))
         || Understood.isUnknownSubresource(request, name);
   }
 
   void requireSupported(String operation, Call call) throws IOException {
-    if (!PublicAccess.isRead(call.request())) {
+    if (!call.request().isRead()) {
       Understood.requireHeaders(operation, call.request());
     }
     encryption.negotiate(call);
-    if (Acls.isPublic(call.request())) {
+    if (CannedAcl.isPublic(call.request())) {
       new PublicAccess(storage).requireAllowed(call, PublicAccessBlock.BLOCK_ACLS);
     }
     for (Map.Entry<String, String> header : call.request().headers()) {
       String name = header.getKey().toLowerCase(Locale.ROOT);
       Set<String> values = SUPPORTED_VALUES.get(name);
       if (values != null && !values.contains(header.getValue().toLowerCase(Locale.ROOT))) {
-        throw unsupported(name + ": " + header.getValue());
+        throw S3Error.unsupported(name + ": " + header.getValue());
       }
       if (UNSUPPORTED_HEADERS.stream().anyMatch(name::startsWith)) {
-        throw unsupported(name);
+        throw S3Error.unsupported(name);
       }
       if (name.endsWith("-expected-bucket-owner") && !header.getValue().equals(Call.OWNER)) {
         throw S3Error.ACCESS_DENIED.because("All buckets belong to '" + Call.OWNER + "'");
       }
     }
-  }
-
-  static S3Exception unsupported(String feature) {
-    return S3Error.NOT_IMPLEMENTED.because(feature + " is not implemented");
   }
 }

@@ -10,8 +10,6 @@ import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.rules.StorageClasses;
 import dev.ashlar.s3.wire.Request;
-import dev.ashlar.s3.wire.S3Error;
-import dev.ashlar.s3.wire.S3Exception;
 import java.io.IOException;
 import java.time.InstantSource;
 import java.util.Collections;
@@ -45,7 +43,7 @@ record Storage(
 
   /** Fails unless the bucket exists. */
   ObjectReply.Found find(String bucket, String key, List<String> xattrs) throws IOException {
-    return requireBucket(objects().find(bucket, key, xattrs));
+    return StoredObject.requireBucket(objects().find(bucket, key, xattrs));
   }
 
   ObjectVersions versions() {
@@ -61,15 +59,16 @@ record Storage(
   ObjectReply.ResolvedObject resolve(String bucket, String key, String version, List<String> xattrs)
       throws IOException {
     ObjectReply.ResolvedObject resolved = versions().find(bucket, key, version, xattrs);
-    var _ = requireBucket(resolved.found());
+    var _ = StoredObject.requireBucket(resolved.found());
     return resolved;
   }
 
   /** Looks up the version that a request names. */
   StoredObject require(Call call, List<String> xattrs) throws IOException {
     Request request = call.request();
-    return Versioning.require(
-        call, resolve(request.bucket(), request.key(), Versioning.id(request), xattrs).found());
+    return RequestedVersion.require(
+        call,
+        resolve(request.bucket(), request.key(), RequestedVersion.id(request), xattrs).found());
   }
 
   BucketSettings settings(String bucket) throws IOException {
@@ -78,13 +77,6 @@ record Storage(
 
   long bucket(String name) throws IOException {
     return find(name, "", List.of()).bucket();
-  }
-
-  static ObjectReply.Found requireBucket(ObjectReply.Found found) throws S3Exception {
-    if (found.bucket() == 0) {
-      throw S3Error.NO_SUCH_BUCKET.because("The bucket does not exist");
-    }
-    return found;
   }
 
   long nowNs() {

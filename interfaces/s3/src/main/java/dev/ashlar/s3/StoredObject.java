@@ -49,7 +49,7 @@ record StoredObject(ObjectReply.Node node, Digest digest) {
   }
 
   static StoredObject require(ObjectReply.Found found) throws S3Exception {
-    StoredObject object = of(Storage.requireBucket(found));
+    StoredObject object = of(requireBucket(found));
     if (object == null) {
       throw missing();
     }
@@ -74,5 +74,12 @@ record StoredObject(ObjectReply.Node node, Digest digest) {
         attr().isDirectory() ? Xattrs.read(node, Xattrs.DIGEST).getOrDefault("modified", "") : "";
     long timeNs = stored.matches("[0-8]?\\d{1,18}") ? Long.parseLong(stored) : attr().modifiedNs();
     return Instant.EPOCH.plusNanos(timeNs).truncatedTo(ChronoUnit.SECONDS);
+  }
+
+  static ObjectReply.Found requireBucket(ObjectReply.Found found) throws S3Exception {
+    if (found.bucket() == 0) {
+      throw S3Error.NO_SUCH_BUCKET.because("The bucket does not exist");
+    }
+    return found;
   }
 }

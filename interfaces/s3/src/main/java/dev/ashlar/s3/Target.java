@@ -9,7 +9,6 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.policy.DefaultPolicyChanges;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.KeyLimits;
@@ -18,6 +17,7 @@ import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.s3.auth.Payload;
+import dev.ashlar.s3.previous.PreviousRelease;
 import dev.ashlar.s3.rules.StorageClasses;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
@@ -84,7 +84,7 @@ final class Target {
         upload == null
             ? storage.classes().policy(request.header(StorageClasses.HEADER))
             : upload.policy();
-    isPublic = upload == null ? Acls.isPublic(request) : Acls.isPublic(upload.node());
+    isPublic = upload == null ? CannedAcl.isPublic(request) : CannedAcl.isPublic(upload.node());
     if (!versioned && !isDirectory() && StoredObject.of(found) != null) {
       access.requireDelete();
     }
@@ -171,7 +171,7 @@ final class Target {
             .fs()
             .stageBelow(
                 found.bucket(), request.key(), stageOptions().withExpectedSize(payload.length()))) {
-      Digest digest = Puts.receive(call, writer);
+      Digest digest = IncomingData.receive(call, writer);
       commit(digest.addTo(metadata.toOptions(), writer.size(), modifiedNs), writer::commit);
       return digest;
     }
@@ -214,12 +214,12 @@ final class Target {
       all = new DefaultPolicyChanges(storage.fs()).withChoice(all, policy);
     }
     if (isPublic) {
-      all = all.withXattr(Xattrs.ACL, Acls.PUBLIC);
+      all = all.withXattr(Xattrs.ACL, CannedAcl.PUBLIC);
     }
     if (!access.limits().owner().isEmpty()) {
       all = all.withXattr(KeyLimits.OWNER_XATTR, access.limits().owner().getBytes(US_ASCII));
     }
-    if (upload != null && storage.fs().featureLevel() >= FeatureLevel.GUARDED_CHANGES) {
+    if (upload != null && !PreviousRelease.keepsCompletedUploads(storage.fs())) {
       all =
           all.withXattr(
               ObjectCommand.COMPLETED_UPLOAD,
@@ -235,7 +235,7 @@ final class Target {
         response
             .headers()
             .set(
-                Versioning.ID_HEADER,
+                Response.VERSION_HEADER,
                 isDirectory()
                     ? ObjectVersion.NULL
                     : ObjectVersion.format(ObjectVersion.idOf(file)));

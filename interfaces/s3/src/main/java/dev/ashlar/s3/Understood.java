@@ -3,9 +3,6 @@ package dev.ashlar.s3;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
-import dev.ashlar.s3.wire.XmlElement;
-import java.util.HashSet;
-import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
@@ -69,36 +66,7 @@ final class Understood {
   /** The form of the names of S3's subresources, which a link's cache buster does not have. */
   private static final Pattern SUBRESOURCE = Pattern.compile("[A-Za-z][A-Za-z-]*");
 
-  /** The children of each element that has any, in the documents that no other class checks. */
-  private static final Map<String, List<String>> CHILDREN =
-      Map.ofEntries(
-          children("ObjectLockConfiguration", "ObjectLockEnabled Rule"),
-          children("ObjectLockConfiguration/Rule", "DefaultRetention"),
-          children("ObjectLockConfiguration/Rule/DefaultRetention", "Mode Days Years"),
-          children("Retention", "Mode RetainUntilDate"),
-          children("LegalHold", "Status"),
-          children("VersioningConfiguration", "Status MfaDelete ExcludeFolders"),
-          children("ServerSideEncryptionConfiguration", "Rule*"),
-          children(
-              "ServerSideEncryptionConfiguration/Rule",
-              "ApplyServerSideEncryptionByDefault BucketKeyEnabled"),
-          children(
-              "ServerSideEncryptionConfiguration/Rule/ApplyServerSideEncryptionByDefault",
-              "SSEAlgorithm"),
-          children(
-              "PublicAccessBlockConfiguration",
-              "BlockPublicAcls IgnorePublicAcls BlockPublicPolicy RestrictPublicBuckets"),
-          children("Delete", "Quiet Object*"),
-          children("Delete/Object", "Key VersionId ETag Size LastModifiedTime"));
-
   private Understood() {}
-
-  /**
-   * @param names separated by spaces; a star follows each that can be repeated
-   */
-  private static Map.Entry<String, List<String>> children(String path, String names) {
-    return Map.entry(path, List.of(names.split(" ", -1)));
-  }
 
   /** Refuses a change that has a header which its operation would ignore. */
   static void requireHeaders(String operation, Request request) throws S3Exception {
@@ -112,7 +80,7 @@ final class Understood {
           && LIMITED_HEADERS.entrySet().stream()
               .noneMatch(limited ->
                   limited.getKey().matcher(name).matches() && limited.getValue().test(operation))) {
-        throw Routes.unsupported("The header " + name + " in " + operation);
+        throw S3Error.unsupported("The header " + name + " in " + operation);
       }
       if (name.endsWith("modified-since") && Preconditions.time(request.header(name)) == null) {
         throw S3Error.INVALID_ARGUMENT.because(name + " must be an HTTP date");
@@ -128,36 +96,11 @@ final class Understood {
     if (name.isEmpty() || PARAMETERS.matcher(name).matches()) {
       return false;
     }
-    boolean isRead = PublicAccess.isRead(request);
+    boolean isRead = request.isRead();
     boolean mayBeLink = isRead || (request.method().equals("PUT") && !request.key().isEmpty());
     return !mayBeLink
         || (request.parameter(name).isEmpty()
             && SUBRESOURCE.matcher(name).matches()
             && !(isRead && name.equals("download")));
-  }
-
-  /** Refuses a document with an element that its operation would ignore. */
-  static XmlElement requireElements(XmlElement document) throws S3Exception {
-    if (CHILDREN.containsKey(document.name())) {
-      requireElements(document.name(), document);
-    }
-    return document;
-  }
-
-  private static void requireElements(String path, XmlElement element) throws S3Exception {
-    List<String> known = CHILDREN.getOrDefault(path, List.of());
-    Set<String> seen = new HashSet<>();
-    for (XmlElement child : element.children()) {
-      if (!known.contains(child.name() + "*")) {
-        if (!known.contains(child.name())) {
-          throw Routes.unsupported(child.name() + " in " + element.name());
-        }
-        if (!seen.add(child.name())) {
-          throw S3Error.MALFORMED_XML.because(
-              element.name() + " can have only one " + child.name());
-        }
-      }
-      requireElements(path + "/" + child.name(), child);
-    }
   }
 }

@@ -11,15 +11,15 @@ import java.util.function.Supplier;
  * made.
  */
 record UnsetSettings(Storage storage) {
-  Routes.Operation empty(String root) {
+  Operation empty(String root) {
     return answer(() -> new XmlWriter(root));
   }
 
-  Routes.Operation withDefault(String root, String element, String value) {
+  Operation withDefault(String root, String element, String value) {
     return answer(() -> new XmlWriter(root).add(element, value));
   }
 
-  Routes.Operation missing(S3Error error, String setting) {
+  Operation missing(S3Error error, String setting) {
     return call -> {
       requireBucket(call);
       throw error.because("The bucket has no " + setting);
@@ -27,7 +27,7 @@ record UnsetSettings(Storage storage) {
   }
 
   /** For configurations that are listed, or fetched by their id. */
-  Routes.Operation emptyList(String root) {
+  Operation emptyList(String root) {
     return call ->
         (call.request().query().containsKey("id")
                 ? missing(S3Error.NO_SUCH_CONFIGURATION, "configuration with this id")
@@ -35,7 +35,7 @@ record UnsetSettings(Storage storage) {
             .run(call);
   }
 
-  private Routes.Operation answer(Supplier<XmlWriter> document) {
+  private Operation answer(Supplier<XmlWriter> document) {
     return call -> {
       requireBucket(call);
       call.response().send(document.get());

@@ -1,6 +1,7 @@
 package dev.ashlar.launcher.local;
 
 import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.process.PidFile;
 import dev.ashlar.linux.LocalFiles;
 import java.io.Closeable;
 import java.io.IOException;
@@ -12,6 +13,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
 
 /** The directory layout of a local cluster; see docs/start/LOCAL-CLUSTER.md. */
 public record ClusterDirectory(Path root) {
@@ -120,7 +124,7 @@ public record ClusterDirectory(Path root) {
     ByteBuffer own = StandardCharsets.UTF_8.encode(identity);
     ByteBuffer stored = ByteBuffer.allocate(64);
     boolean isCopy = lock.read(stored, 0) > 0 && !stored.flip().equals(own);
-    if (isCopy && !Processes.running(this).isEmpty()) {
+    if (isCopy && !processes().isEmpty()) {
       throw new FailedException(
           root
               + " is a copy of the directory of a cluster that still runs: stop that cluster first, with its own --dir");
@@ -128,5 +132,22 @@ public record ClusterDirectory(Path root) {
     if (isCopy || lock.size() == 0) {
       lock.truncate(0).write(own, 0);
     }
+  }
+
+  /** The live processes by the names of their pid files, such as {@code server-1}. */
+  public Map<String, ProcessHandle> processes() throws IOException {
+    Map<String, ProcessHandle> found = new LinkedHashMap<>();
+    if (!Files.isDirectory(pids())) {
+      return found;
+    }
+    try (var files = Files.list(pids())) {
+      for (Path file : files.sorted().toList()) {
+        String name = String.valueOf(file.getFileName());
+        Optional<ProcessHandle> process =
+            name.startsWith(".") ? Optional.empty() : new PidFile(file).process();
+        process.ifPresent(p -> found.put(name, p));
+      }
+    }
+    return found;
   }
 }

@@ -3,6 +3,8 @@ package dev.ashlar.launcher.local;
 import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.config.Addresses;
+import dev.ashlar.cli.config.Setting;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.master.state.table.Policies;
@@ -19,6 +21,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.Properties;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -177,7 +180,7 @@ public record ClusterSettings(
           ServerSettings.load(p),
           Boolean.parseBoolean(requiredProperty(p, "formed")),
           !p.getProperty("secure", "false").strip().equals("false"),
-          LocalHttp.normalize(p.getProperty("http", LocalHttp.AUTO)));
+          normalizeHttp(p.getProperty("http", LocalHttp.AUTO)));
     } catch (UsageException | IllegalArgumentException | CharacterCodingException e) {
       throw new FailedException(
           file
@@ -222,5 +225,13 @@ public record ClusterSettings(
     StringWriter text = new StringWriter();
     p.store(text, "A local Ashlar cluster. Read by 'up' and 'down'.");
     AtomicFile.replace(file, text.toString().getBytes(StandardCharsets.UTF_8));
+  }
+
+  /** Returns "auto", "off" or HOST:PORT. */
+  static String normalizeHttp(String text) throws UsageException {
+    String value = text.strip().toLowerCase(Locale.ROOT);
+    return value.equals(LocalHttp.AUTO) || value.equals(HttpOption.OFF)
+        ? value
+        : Addresses.hostPort(Setting.flag("--http", value), HttpOption.MASTER_PORT);
   }
 }

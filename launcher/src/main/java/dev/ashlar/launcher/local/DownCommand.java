@@ -45,7 +45,7 @@ public final class DownCommand extends DescribedCommand {
     }
     Map<String, ProcessHandle> running;
     try (var _ = directory.lock()) {
-      running = Processes.running(directory);
+      running = directory.processes();
       List<String> killed = stop(running);
       for (String name : running.keySet()) {
         Files.deleteIfExists(directory.pid(name));

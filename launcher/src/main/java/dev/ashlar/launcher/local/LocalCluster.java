@@ -81,7 +81,7 @@ public final class LocalCluster {
 
   /** Starts the missing servers and waits until the cluster is ready. */
   public Started start(boolean detach) throws IOException, InterruptedException {
-    Map<String, ProcessHandle> running = Processes.running(directory);
+    Map<String, ProcessHandle> running = directory.processes();
     running.remove(LocalS3.NAME);
     boolean oneProcess = running.containsKey(EMBEDDED);
     if (settings.processes() ? oneProcess : !oneProcess && !running.isEmpty()) {

@@ -1,15 +1,11 @@
 package dev.ashlar.launcher.local;
 
 import dev.ashlar.cli.FailedException;
-import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.config.Addresses;
-import dev.ashlar.cli.config.Setting;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.monitor.cluster.MasterPoll;
 import dev.ashlar.protocol.security.Credentials;
 import java.time.Duration;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -19,14 +15,6 @@ public record LocalHttp(ClusterSettings settings) {
   public static final String ANY_PORT = ClusterSettings.HOST + ":0";
   private static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(2);
   private static final int MAX_PORT = 65535;
-
-  /** Returns "auto", "off" or HOST:PORT. */
-  static String normalize(String text) throws UsageException {
-    String value = text.strip().toLowerCase(Locale.ROOT);
-    return value.equals(AUTO) || value.equals(HttpOption.OFF)
-        ? value
-        : Addresses.hostPort(Setting.flag("--http", value), HttpOption.MASTER_PORT);
-  }
 
   /** The value of --http for a cluster in one process. */
   String shared() {

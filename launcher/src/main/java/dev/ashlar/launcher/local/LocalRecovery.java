@@ -136,7 +136,7 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
 
   private static Map<String, ProcessHandle> runningMasters(
       ClusterDirectory directory, ClusterSettings settings) throws IOException {
-    Map<String, ProcessHandle> running = Processes.running(directory);
+    Map<String, ProcessHandle> running = directory.processes();
     running
         .keySet()
         .removeIf(
@@ -195,7 +195,7 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
         servers.stream()
             .map(server -> ClusterSettings.HOST + ":" + server.ports().getFirst())
             .toList();
-    Set<String> running = Processes.running(directory).keySet();
+    Set<String> running = directory.processes().keySet();
     boolean stopped =
         !running.contains(LocalCluster.EMBEDDED)
             && Collections.disjoint(running, settings.serverNames());

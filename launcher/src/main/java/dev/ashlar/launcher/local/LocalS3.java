@@ -50,7 +50,7 @@ record LocalS3(ClusterDirectory directory, ClusterSettings settings) {
     int port = settings.port() + PORT_OFFSET;
     String address = ClusterSettings.HOST + ":" + port;
     List<String> lines = provideKey("http://" + address);
-    if (!Processes.running(directory).containsKey(NAME)) {
+    if (!directory.processes().containsKey(NAME)) {
       Processes.requireFreePorts(List.of(port));
       List<String> command = new ArrayList<>(MALLOC_SETTINGS);
       command.addAll(
@@ -105,7 +105,7 @@ record LocalS3(ClusterDirectory directory, ClusterSettings settings) {
   }
 
   void stop() throws IOException {
-    Map<String, ProcessHandle> running = Processes.running(directory);
+    Map<String, ProcessHandle> running = directory.processes();
     running.keySet().retainAll(Set.of(NAME));
     var _ = Processes.stop(running, Processes.STOP_TIMEOUT);
   }

@@ -1,7 +1,6 @@
 package dev.ashlar.launcher.local;
 
 import dev.ashlar.cli.FailedException;
-import dev.ashlar.cli.process.PidFile;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -10,10 +9,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -61,23 +58,6 @@ public final class Processes {
     } catch (IOException e) {
       return false; // not listening yet
     }
-  }
-
-  /** The live processes by the names of their pid files, such as {@code server-1}. */
-  public static Map<String, ProcessHandle> running(ClusterDirectory directory) throws IOException {
-    Map<String, ProcessHandle> found = new LinkedHashMap<>();
-    if (!Files.isDirectory(directory.pids())) {
-      return found;
-    }
-    try (var files = Files.list(directory.pids())) {
-      for (Path file : files.sorted().toList()) {
-        String name = String.valueOf(file.getFileName());
-        Optional<ProcessHandle> process =
-            name.startsWith(".") ? Optional.empty() : new PidFile(file).process();
-        process.ifPresent(p -> found.put(name, p));
-      }
-    }
-    return found;
   }
 
   /**

@@ -20,10 +20,12 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Properties;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The settings that the servers of a local cluster share. Unset values use the servers' own
@@ -36,6 +38,9 @@ public record ServerSettings(SortedMap<String, String> values) {
 
   private static final String CAPACITY = "capacity";
   private static final String SSD = "ssd";
+
+  private static final String USED_CAPACITY = "64m";
+  private static final List<Integer> USED_PERCENTS = List.of(100, 75, 125);
 
   private enum Kind {
     SIZE,
@@ -192,7 +197,7 @@ public record ServerSettings(SortedMap<String, String> values) {
     }
     String capacity = values.get(CAPACITY);
     for (int i = 0; i < disks.size(); i++) {
-      String size = used() ? UsedHardware.capacity(capacity, number, i) : capacity;
+      String size = used() ? unequalCapacity(capacity, number, i) : capacity;
       arguments.addAll(List.of("--disk", disks.get(i) + (size == null ? "" : "=" + size)));
     }
     values.forEach((flag, value) -> {
@@ -226,5 +231,13 @@ public record ServerSettings(SortedMap<String, String> values) {
 
   boolean used() {
     return Boolean.parseBoolean(values.get(UsedData.NAME));
+  }
+
+  /**
+   * Returns the capacity of a server's disk under --used, in bytes, given the value of --capacity.
+   */
+  private static String unequalCapacity(@Nullable String average, int server, int disk) {
+    long bytes = Sizes.parse(Objects.requireNonNullElse(average, USED_CAPACITY));
+    return String.valueOf(bytes / 100 * USED_PERCENTS.get((server + disk) % USED_PERCENTS.size()));
   }
 }

@@ -200,7 +200,7 @@ public final class UpCommand extends DescribedCommand {
         ServerSettings.of(in),
         false,
         in.has("secure"),
-        LocalHttp.normalize(in.text(HttpOption.NAME, LocalHttp.AUTO)));
+        ClusterSettings.normalizeHttp(in.text(HttpOption.NAME, LocalHttp.AUTO)));
   }
 
   /** Applies the flags that may still change to the stored settings. */

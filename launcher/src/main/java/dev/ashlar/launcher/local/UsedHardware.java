@@ -1,7 +1,6 @@
 package dev.ashlar.launcher.local;
 
 import dev.ashlar.cli.FailedException;
-import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.fill.UsedData;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.RealWorld;
@@ -10,8 +9,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The disks of {@code up --used}. They are unequal, and at its first start one server has an extra
@@ -20,18 +17,10 @@ import org.jspecify.annotations.Nullable;
 final class UsedHardware {
   static final String SERVER = "server-1";
 
-  private static final String DEFAULT_CAPACITY = "64m";
-  private static final List<Integer> PERCENTS = List.of(100, 75, 125);
   private static final long SEED = 1;
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   private UsedHardware() {}
-
-  /** Returns the capacity of a server's disk in bytes, given the value of --capacity. */
-  static String capacity(@Nullable String average, int server, int disk) {
-    long bytes = Sizes.parse(Objects.requireNonNullElse(average, DEFAULT_CAPACITY));
-    return String.valueOf(bytes / 100 * PERCENTS.get((server + disk) % PERCENTS.size()));
-  }
 
   static Path oldDisk(ClusterDirectory directory) {
     return directory.disk(SERVER, 0);

@@ -27,7 +27,7 @@ class LocalHttpTest {
             ServerSettings.DEFAULT,
             false,
             false,
-            LocalHttp.normalize(http)));
+            ClusterSettings.normalizeHttp(http)));
   }
 
   @Test
@@ -51,7 +51,7 @@ class LocalHttpTest {
   void acceptsOffAndRejectsMalformedValues() throws Exception {
     assertNull(HttpOption.parse(cluster(1, 7420, "OFF").shared()));
     for (String text : List.of("", "8080", "http://localhost:1", "localhost:99999")) {
-      assertThrows(UsageException.class, () -> LocalHttp.normalize(text), text);
+      assertThrows(UsageException.class, () -> ClusterSettings.normalizeHttp(text), text);
     }
   }
 }

@@ -3,7 +3,7 @@ package dev.ashlar.cluster;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.cli.Terminal;
-import dev.ashlar.launcher.Main;
+import dev.ashlar.launcher.Commands;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
@@ -24,7 +24,7 @@ record CommandRun(int exit, byte[] out, String err) {
             false,
             false,
             environment);
-    int exit = Main.program(terminal).run(arguments);
+    int exit = Commands.program(terminal).run(arguments);
     return new CommandRun(exit, out.toByteArray(), err.toString(UTF_8));
   }
 

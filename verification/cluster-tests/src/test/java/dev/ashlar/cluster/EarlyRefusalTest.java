@@ -17,6 +17,7 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.transfer.Change;
 import dev.ashlar.client.transfer.Replica;
 import dev.ashlar.launcher.Main;
+import dev.ashlar.launcher.Commands;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
@@ -144,7 +145,7 @@ class EarlyRefusalTest {
             false,
             false,
             Map.of("ASHLAR_CLUSTER", cluster.address()));
-    int exit = Main.program(terminal).run(line.replace("~", top).split(" ", -1));
+    int exit = Commands.program(terminal).run(line.replace("~", top).split(" ", -1));
     if (exit != ExitCode.GOOD) {
       assertEquals(ExitCode.FAILED, exit);
       throw new IOException(out.toString(UTF_8));

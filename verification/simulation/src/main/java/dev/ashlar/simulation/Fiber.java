@@ -14,14 +14,14 @@ import org.jspecify.annotations.Nullable;
  * <p>It may wait for the JDK's locks and futures, because only another fiber or an event releases
  * those. A timed wait must use the {@link SimWorld}. Simulated time stands still while it waits for
  * a monitor, which a thread of the JVM may hold, so no other fiber may hold that monitor. In a
- * process {@linkplain SimProcess#allowRealThreads with real threads}, simulated time stands still
- * during a JDK wait.
+ * process {@linkplain Owner#hasRealThreads with real threads}, simulated time stands still during a
+ * JDK wait.
  */
 final class Fiber {
   private static final long STUCK_SECONDS = 60;
 
   private final Scheduler scheduler;
-  private final SimProcess process;
+  private final Owner process;
   private final String name;
   private final long id;
   private final Thread thread;
@@ -33,6 +33,19 @@ final class Fiber {
   private volatile @Nullable Waiter waiter;
 
   private boolean ended;
+
+  /** The process that a fiber belongs to. */
+  interface Owner {
+    boolean dead();
+
+    /** The time until which the process is paused, as by SIGSTOP. */
+    long pausedUntilNs();
+
+    /** Whether fibers wait for threads outside the simulation. */
+    boolean hasRealThreads();
+
+    void ended(Fiber fiber);
+  }
 
   /** A single wait, which ends on a wake-up or a timeout. */
   final class Waiter {
@@ -58,7 +71,7 @@ final class Fiber {
     }
   }
 
-  Fiber(Scheduler scheduler, SimProcess process, String name, Runnable task) {
+  Fiber(Scheduler scheduler, Owner process, String name, Runnable task) {
     this.scheduler = scheduler;
     this.process = process;
     this.name = name;
@@ -91,12 +104,12 @@ final class Fiber {
     return name;
   }
 
-  SimProcess process() {
-    return process;
-  }
-
   Thread thread() {
     return thread;
+  }
+
+  Owner process() {
+    return process;
   }
 
   /** Called by the JDK, on the thread that has made this one runnable. */
@@ -126,12 +139,12 @@ final class Fiber {
     }
     scheduler.trace().note(scheduler.nowNs());
     scheduler.trace().note(id);
-    scheduler.current(this);
+    scheduler.enter(this, thread);
     LockSupport.unpark(thread);
     do {
       awaitContinuation().run();
     } while (!ended && waiter == null && (process.hasRealThreads() || !isParked()));
-    scheduler.current(null);
+    scheduler.leave();
     if (ended) {
       process.ended(this);
     }

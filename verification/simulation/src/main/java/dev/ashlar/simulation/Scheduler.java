@@ -15,6 +15,7 @@ final class Scheduler {
   private long sequence;
   private long fibers;
   private volatile @Nullable Fiber current;
+  private volatile @Nullable Thread currentThread;
   private volatile @Nullable RuntimeException failure;
   private final Thread thread = Thread.currentThread();
 
@@ -54,8 +55,15 @@ final class Scheduler {
     return current;
   }
 
-  void current(@Nullable Fiber fiber) {
+  /** Notes that a fiber runs on its thread, until {@link #leave}. */
+  void enter(Fiber fiber, Thread own) {
     current = fiber;
+    currentThread = own;
+  }
+
+  void leave() {
+    current = null;
+    currentThread = null;
   }
 
   long nextFiber() {
@@ -71,9 +79,8 @@ final class Scheduler {
 
   /** Whether the caller is an event or a fiber, and not a thread outside the simulation. */
   boolean runsCallingThread() {
-    Fiber fiber = current;
     Thread caller = Thread.currentThread();
-    return caller.equals(thread) || (fiber != null && caller.equals(fiber.thread()));
+    return caller.equals(thread) || caller.equals(currentThread);
   }
 
   /** Runs the events that are due, even after a failure, and discards the rest. */

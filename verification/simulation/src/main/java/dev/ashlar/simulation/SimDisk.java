@@ -251,14 +251,14 @@ final class SimDisk {
       }
     }
     for (Map.Entry<String, SimFile> e : List.copyOf(files.entrySet())) {
-      e.getValue().powerCut(this);
+      e.getValue().powerCut(this::sectors);
       if (!durable.contains(e.getKey()) && random.nextBoolean()) {
         files.remove(e.getKey());
       }
     }
     for (Map.Entry<String, SimFile> e : new TreeMap<>(deleted).entrySet()) {
       if (random.nextBoolean() && !files.containsKey(e.getKey())) {
-        e.getValue().powerCut(this);
+        e.getValue().powerCut(this::sectors);
         files.put(e.getKey(), e.getValue());
       }
     }

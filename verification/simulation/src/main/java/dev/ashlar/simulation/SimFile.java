@@ -9,6 +9,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 
 /** A simulated file: its content in the page cache, and an undo log back to the state on media. */
 final class SimFile {
@@ -200,13 +201,16 @@ final class SimFile {
     unwrittenPages.putAll(cachedPages);
   }
 
-  void powerCut(SimDisk disk) {
+  /**
+   * @param tearing decides for one unsynced sector after another whether it reaches the media
+   */
+  void powerCut(Supplier<BooleanSupplier> tearing) {
     unwrittenPages.clear();
     if (unsynced.isEmpty()) {
       return;
     }
     undoAll();
-    BooleanSupplier sectors = disk.sectors();
+    BooleanSupplier sectors = tearing.get();
     for (Change c : unsynced) {
       if (c.sizeAfter < c.sizeBefore) {
         if (sectors.getAsBoolean() && c.position < size) {

@@ -254,7 +254,7 @@ final class SimNetwork {
             message,
             Unpooled.wrappedBuffer(maybeCorrupt(call.packet.payload())),
             call.packet.from(),
-            this,
+            scheduler,
             call);
     try {
       e.handler.handle(request);
@@ -271,12 +271,8 @@ final class SimNetwork {
     }
   }
 
-  Scheduler scheduler() {
-    return scheduler;
-  }
-
   /** A request in flight. */
-  final class Call {
+  private final class Call implements SimRequest.Connection {
     private final CompletableFuture<RpcReply> answer = new CompletableFuture<>();
     private final @Nullable SimProcess sender;
     private final Packet packet;
@@ -292,7 +288,8 @@ final class SimNetwork {
       this.requestName = requestName;
     }
 
-    boolean serverDead() {
+    @Override
+    public boolean serverDead() {
       Endpoint e = at;
       return e == null || e.process.dead();
     }
@@ -308,8 +305,8 @@ final class SimNetwork {
       fail(ErrorCode.UNAVAILABLE, reason);
     }
 
-    /** Fails the call with an unknown outcome. */
-    void lost(String reason) {
+    @Override
+    public void lost(String reason) {
       unregister();
       fail(ErrorCode.TIMEOUT, reason);
     }
@@ -335,8 +332,8 @@ final class SimNetwork {
       }
     }
 
-    /** Sends the server's reply back. */
-    void answered(Message message, byte[] payload) {
+    @Override
+    public void answered(Message message, byte[] payload) {
       unregister();
       if (message instanceof Failure e && e.code() == ErrorCode.INTERNAL) {
         scheduler.fail(

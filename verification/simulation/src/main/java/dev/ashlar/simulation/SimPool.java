@@ -1,5 +1,6 @@
 package dev.ashlar.simulation;
 
+import dev.ashlar.protocol.World;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A bounded thread pool of fibers that runs jobs in FIFO order. */
 final class SimPool extends AbstractExecutorService {
-  private final SimWorld world;
+  private final World world;
   private final String name;
   private final int threads;
   private final int limit;
@@ -23,7 +24,7 @@ final class SimPool extends AbstractExecutorService {
   private int running;
   private boolean closed;
 
-  SimPool(SimWorld world, String name, int threads, int limit) {
+  SimPool(World world, String name, int threads, int limit) {
     this.world = world;
     this.name = name;
     this.threads = threads;

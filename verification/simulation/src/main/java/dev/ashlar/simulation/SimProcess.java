@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Set;
 
 /** One run of a simulated process, from its start until it is killed. It owns the fibers. */
-final class SimProcess {
+final class SimProcess implements Fiber.Owner {
   private final Scheduler scheduler;
   private final String name;
   private final Set<Fiber> fibers = new LinkedHashSet<>();
@@ -24,12 +24,13 @@ final class SimProcess {
     return name;
   }
 
-  boolean dead() {
+  @Override
+  public boolean dead() {
     return dead;
   }
 
-  /** The time until which the process is paused, as by SIGSTOP. */
-  long pausedUntilNs() {
+  @Override
+  public long pausedUntilNs() {
     return pausedUntilNs;
   }
 
@@ -38,7 +39,8 @@ final class SimProcess {
     realThreads = true;
   }
 
-  boolean hasRealThreads() {
+  @Override
+  public boolean hasRealThreads() {
     return realThreads;
   }
 
@@ -56,7 +58,8 @@ final class SimProcess {
     return fiber;
   }
 
-  void ended(Fiber fiber) {
+  @Override
+  public void ended(Fiber fiber) {
     fibers.remove(fiber);
   }
 

@@ -20,16 +20,26 @@ final class SimRequest implements RpcRequest {
   private final Message message;
   private final ByteBuf payload;
   private final String peer;
-  private final SimNetwork network;
-  private final SimNetwork.Call call;
+  private final Scheduler scheduler;
+  private final Connection call;
   private boolean answered;
 
-  SimRequest(
-      Message message, ByteBuf payload, String peer, SimNetwork network, SimNetwork.Call call) {
+  /** The way back to the sender. */
+  interface Connection {
+    boolean serverDead();
+
+    /** Sends the server's reply back. */
+    void answered(Message message, byte[] payload);
+
+    /** Fails the call with an unknown outcome. */
+    void lost(String reason);
+  }
+
+  SimRequest(Message message, ByteBuf payload, String peer, Scheduler scheduler, Connection call) {
     this.message = message;
     this.payload = payload;
     this.peer = peer;
-    this.network = network;
+    this.scheduler = scheduler;
     this.call = call;
   }
 
@@ -77,7 +87,7 @@ final class SimRequest implements RpcRequest {
   @Override
   public void reply(Message reply, List<FileSlice> slices, Consumer<@Nullable Throwable> onSent) {
     if (first()) {
-      network.scheduler().after(SEND_NS, () -> sendFiles(reply, slices, onSent));
+      scheduler.after(SEND_NS, () -> sendFiles(reply, slices, onSent));
     }
   }
 

@@ -68,9 +68,7 @@ final class MappingSupervisor {
   void start() throws IOException, InterruptedException {
     OpenExport export = mapping.device().isPresent() ? null : open();
     if (export != null && mapping.driver() == LocalDevice.Driver.NBD) {
-      var _ =
-          NbdDriver.connect(
-              mapping.label(), export.socket(), export.size(), export.flags(), ioTimeout);
+      NbdDriver.connect(mapping.label(), export.socket(), export.size(), export.flags(), ioTimeout);
     }
     new WorkerThread("mapping-supervisor").start(() -> supervise(export));
     if (export != null && mapping.driver() == LocalDevice.Driver.LOOP) {
@@ -132,7 +130,9 @@ final class MappingSupervisor {
         if (nbd) {
           try (MappingLock _ = MappingLock.of(mapping.directory())) {
             NbdDriver.reconnect(
-                mapping.device().orElseThrow(EOFException::new), mapping.label(), export.socket());
+                mapping.device().orElseThrow(EOFException::new).index(),
+                mapping.label(),
+                export.socket());
           }
         }
         LOG.warn("{} had lost its gateway, and is connected again", mapping.volume());

@@ -117,8 +117,8 @@ public record LocalDevice(Driver driver, int index) {
     try {
       if (sectors() < bytes / SECTOR_BYTES) {
         switch (driver) {
-          case NBD -> NbdDriver.grow(this, label, bytes);
-          case LOOP -> LoopDriver.grow(this, bytes);
+          case NBD -> NbdDriver.grow(index, label, bytes);
+          case LOOP -> LoopDriver.grow(path(), bytes);
         }
       }
     } catch (Errno e) {
@@ -159,14 +159,14 @@ public record LocalDevice(Driver driver, int index) {
           return true;
         }
         switch (driver) {
-          case NBD -> NbdDriver.setDisconnectOnClose(this, label, true);
+          case NBD -> NbdDriver.setDisconnectOnClose(index, label, true);
           case LOOP -> LoopDriver.detachIfOnlyUser(fd);
         }
       } finally {
         Libc.close(fd);
       }
       if (driver == Driver.NBD && find(label).isPresent()) {
-        NbdDriver.setDisconnectOnClose(this, label, false);
+        NbdDriver.setDisconnectOnClose(index, label, false);
       }
     } catch (Errno e) {
       if (find(label).isPresent()) {
@@ -180,8 +180,8 @@ public record LocalDevice(Driver driver, int index) {
   public void detach() throws IOException {
     try {
       switch (driver) {
-        case NBD -> NbdDriver.disconnect(this);
-        case LOOP -> LoopDriver.detach(this);
+        case NBD -> NbdDriver.disconnect(index);
+        case LOOP -> LoopDriver.detach(path());
       }
     } catch (Errno e) {
       if (e.number() != Errno.ENXIO) {

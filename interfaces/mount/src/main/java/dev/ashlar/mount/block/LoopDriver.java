@@ -112,8 +112,7 @@ public final class LoopDriver {
     for (int attempt = 1; ; attempt++) {
       int index = ioctl(Path.of("/dev/loop-control"), LOOP_CTL_GET_FREE, MemorySegment.NULL);
       try {
-        var _ =
-            ioctl(new LocalDevice(LocalDevice.Driver.LOOP, index).path(), LOOP_CONFIGURE, config);
+        var _ = ioctl(Path.of("/dev/loop" + index), LOOP_CONFIGURE, config);
         return;
       } catch (Errno e) {
         if (e.number() != Errno.EBUSY
@@ -124,16 +123,16 @@ public final class LoopDriver {
     }
   }
 
-  static void grow(LocalDevice device, long size) {
+  static void grow(Path device, long size) {
     MemorySegment status = Arena.ofAuto().allocate(CONFIG_BYTES, Long.BYTES);
-    var _ = ioctl(device.path(), LOOP_GET_STATUS64, status);
+    var _ = ioctl(device, LOOP_GET_STATUS64, status);
     status.set(JAVA_LONG, STATUS_SIZE_LIMIT, size);
-    var _ = ioctl(device.path(), LOOP_SET_STATUS64, status);
+    var _ = ioctl(device, LOOP_SET_STATUS64, status);
   }
 
   /** If the device is open, the kernel detaches it at its last close. */
-  static void detach(LocalDevice device) {
-    var _ = ioctl(device.path(), LOOP_CLR_FD, MemorySegment.NULL);
+  static void detach(Path device) {
+    var _ = ioctl(device, LOOP_CLR_FD, MemorySegment.NULL);
   }
 
   /** Takes effect when {@code fd} is closed. With other users, the device stays as it was. */

@@ -64,11 +64,11 @@ public final class NbdDriver {
    * @param flags the export's transmission flags
    * @param ioTimeout how long I/O waits for a new socket before it fails
    */
-  public static LocalDevice connect(
+  public static void connect(
       String label, SocketChannel socket, long size, int flags, Duration ioTimeout)
       throws IOException {
     try {
-      int index =
+      var _ =
           withSocket(CMD_CONNECT, label, socket)
               .putLong(ATTR_SIZE_BYTES, size)
               .putLong(ATTR_BLOCK_SIZE_BYTES, LocalDevice.SECTOR_BYTES)
@@ -77,7 +77,6 @@ public final class NbdDriver {
               .putLong(ATTR_DEAD_CONN_TIMEOUT, ioTimeout.toSeconds())
               .query(ATTR_INDEX)
               .getInt();
-      return new LocalDevice(LocalDevice.Driver.NBD, index);
     } catch (Errno e) {
       throw new IOException(
           "The NBD driver refused a new device ("
@@ -88,13 +87,12 @@ public final class NbdDriver {
   }
 
   /** Replaces the dead socket of a device. The kernel checks the label. */
-  public static void reconnect(LocalDevice device, String label, SocketChannel socket)
-      throws IOException {
+  public static void reconnect(int index, String label, SocketChannel socket) throws IOException {
     try {
-      withSocket(CMD_RECONFIGURE, label, socket).putInt(ATTR_INDEX, device.index()).send();
+      withSocket(CMD_RECONFIGURE, label, socket).putInt(ATTR_INDEX, index).send();
     } catch (Errno e) {
       throw new IOException(
-          "Cannot reconnect " + device.path() + " (" + e.getMessage() + "); see dmesg", e);
+          "Cannot reconnect /dev/nbd" + index + " (" + e.getMessage() + "); see dmesg", e);
     }
   }
 
@@ -103,25 +101,25 @@ public final class NbdDriver {
     Libc.awaitHangUp(descriptor(socket));
   }
 
-  static void grow(LocalDevice device, String label, long size) {
+  static void grow(int index, String label, long size) {
     new Netlink(Netlink.family(FAMILY), CMD_RECONFIGURE)
         .put(ATTR_BACKEND_IDENTIFIER, label)
-        .putInt(ATTR_INDEX, device.index())
+        .putInt(ATTR_INDEX, index)
         .putLong(ATTR_SIZE_BYTES, size)
         .send();
   }
 
   /** Sets whether the kernel disconnects the device when its last user closes it. */
-  static void setDisconnectOnClose(LocalDevice device, String label, boolean enabled) {
+  static void setDisconnectOnClose(int index, String label, boolean enabled) {
     new Netlink(Netlink.family(FAMILY), CMD_RECONFIGURE)
         .put(ATTR_BACKEND_IDENTIFIER, label)
-        .putInt(ATTR_INDEX, device.index())
+        .putInt(ATTR_INDEX, index)
         .putLong(ATTR_CLIENT_FLAGS, enabled ? CFLAG_DISCONNECT_ON_CLOSE : 0)
         .send();
   }
 
-  static void disconnect(LocalDevice device) {
-    new Netlink(Netlink.family(FAMILY), CMD_DISCONNECT).putInt(ATTR_INDEX, device.index()).send();
+  static void disconnect(int index) {
+    new Netlink(Netlink.family(FAMILY), CMD_DISCONNECT).putInt(ATTR_INDEX, index).send();
   }
 
   private static Netlink withSocket(int command, String label, SocketChannel socket)

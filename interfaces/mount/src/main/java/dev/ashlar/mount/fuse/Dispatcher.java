@@ -184,9 +184,9 @@ final class Dispatcher {
     }
     out.putInt(MAJOR).putInt(Math.min(in.intAt(4), MINOR));
     out.putInt(in.intAt(8)).putInt(in.intAt(12) & wanted);
-    out.putShort(MAX_BACKGROUND).putShort(CONGESTION_THRESHOLD).putInt(FuseDevice.MAX_IO_BYTES);
+    out.putShort(MAX_BACKGROUND).putShort(CONGESTION_THRESHOLD).putInt(FuseChannel.MAX_IO_BYTES);
     out.putInt(1); // time granularity in ns
-    out.putShort((short) (FuseDevice.MAX_IO_BYTES / FuseDevice.PAGE)).putShort((short) 0);
+    out.putShort((short) (FuseChannel.MAX_IO_BYTES / FuseChannel.PAGE)).putShort((short) 0);
     out.putInt(in.hasFlag(12, INIT_EXT) ? in.intAt(16) & EXT_DIRECT_IO_ALLOW_MMAP : 0);
     out.put(new byte[28]);
   }

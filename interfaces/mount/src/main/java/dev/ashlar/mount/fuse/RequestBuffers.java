@@ -25,7 +25,7 @@ final class RequestBuffers {
     ByteBuffer free = FREE.get(index).poll();
     return free != null
         ? free.clear()
-        : ByteBuffer.allocateDirect(((1 << index) + 1) * FuseDevice.PAGE)
+        : ByteBuffer.allocateDirect(((1 << index) + 1) * FuseChannel.PAGE)
             .order(ByteOrder.nativeOrder());
   }
 
@@ -34,7 +34,7 @@ final class RequestBuffers {
   }
 
   private static int indexFor(int bytes) {
-    int pages = Math.max(1, Math.ceilDiv(bytes, FuseDevice.PAGE) - 1);
+    int pages = Math.max(1, Math.ceilDiv(bytes, FuseChannel.PAGE) - 1);
     return Integer.SIZE - Integer.numberOfLeadingZeros(pages - 1);
   }
 }

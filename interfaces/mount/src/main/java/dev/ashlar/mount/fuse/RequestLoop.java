@@ -23,11 +23,11 @@ import org.slf4j.LoggerFactory;
  */
 final class RequestLoop {
   private static final Logger LOG = LoggerFactory.getLogger(RequestLoop.class);
-  private static final int BUFFER_BYTES = FuseDevice.MAX_IO_BYTES + FuseDevice.PAGE;
+  private static final int BUFFER_BYTES = FuseChannel.MAX_IO_BYTES + FuseChannel.PAGE;
   private static final int MAX_THREADS = 2048;
   private static final int MAX_LOCK_WAITS = MAX_THREADS / 2;
 
-  private final FuseDevice device;
+  private final FuseChannel channel;
   private final FuseFileSystem fs;
   private final Dispatcher dispatcher;
   private final boolean interruptible;
@@ -47,8 +47,8 @@ final class RequestLoop {
           Thread.ofPlatform().daemon().name("fuse-", 0).factory(),
           new ThreadPoolExecutor.CallerRunsPolicy());
 
-  RequestLoop(FuseDevice device, FuseFileSystem fs) {
-    this.device = device;
+  RequestLoop(FuseChannel channel, FuseFileSystem fs) {
+    this.channel = channel;
     this.fs = fs;
     dispatcher = new Dispatcher(fs);
     interruptible = fs.features().contains(FuseFileSystem.Feature.INTERRUPTS);
@@ -59,7 +59,7 @@ final class RequestLoop {
 
   /** Answers INIT, then starts the readers. */
   void start() throws IOException {
-    FuseRequest init = device.receive(Arena.ofAuto().allocate(BUFFER_BYTES, FuseDevice.PAGE));
+    FuseRequest init = channel.receive(Arena.ofAuto().allocate(BUFFER_BYTES, FuseChannel.PAGE));
     if (init == null) {
       throw new IOException("The file system was unmounted while it was starting");
     }
@@ -71,22 +71,22 @@ final class RequestLoop {
 
   private void read() {
     try {
-      MemorySegment in = Arena.ofAuto().allocate(BUFFER_BYTES, FuseDevice.PAGE);
-      for (FuseRequest request = device.receive(in);
+      MemorySegment in = Arena.ofAuto().allocate(BUFFER_BYTES, FuseChannel.PAGE);
+      for (FuseRequest request = channel.receive(in);
           request != null;
-          request = device.receive(in)) {
+          request = channel.receive(in)) {
         switch (request.opcode()) {
           case FORGET, BATCH_FORGET -> dispatcher.forget(request);
           case INTERRUPT -> {
             if (interruptible && !running.signal(request.longAt(0))) {
-              device.fail(request, Errno.EAGAIN); // the kernel repeats it if it still matters
+              channel.fail(request, Errno.EAGAIN); // the kernel repeats it if it still matters
             }
           }
           case SETLKW -> {
             if (lockWaits.tryAcquire()) {
               handOff(request, lockWaits::release);
             } else {
-              device.fail(request, Errno.ENOLCK);
+              channel.fail(request, Errno.ENOLCK);
             }
           }
           default -> {
@@ -124,7 +124,7 @@ final class RequestLoop {
 
   /** Returns whether the request succeeded. If not, abandoned I/O may still use its buffers. */
   private boolean answer(FuseRequest request) {
-    ByteBuffer out = RequestBuffers.take(FuseDevice.OUT_HEADER + request.replyBytes());
+    ByteBuffer out = RequestBuffers.take(FuseChannel.OUT_HEADER + request.replyBytes());
     boolean succeeded = answer(request, out);
     if (succeeded || request.opcode() != Opcode.READ) {
       RequestBuffers.give(out);
@@ -133,7 +133,7 @@ final class RequestLoop {
   }
 
   private boolean answer(FuseRequest request, ByteBuffer out) {
-    out.limit(FuseDevice.OUT_HEADER + request.replyBytes()).position(FuseDevice.OUT_HEADER);
+    out.limit(FuseChannel.OUT_HEADER + request.replyBytes()).position(FuseChannel.OUT_HEADER);
     FuseObserver measuring = observer;
     long startNs = measuring == null ? 0 : System.nanoTime();
     running.begin(request);
@@ -141,14 +141,14 @@ final class RequestLoop {
         ScopedValue.where(FuseCaller.CURRENT, request.caller()).call(() -> dispatch(request, out));
     boolean interrupted = running.end(request);
     if (error != 0) {
-      out.position(FuseDevice.OUT_HEADER);
+      out.position(FuseChannel.OUT_HEADER);
     }
     int errno = error != 0 && interrupted ? Errno.EINTR : error;
     if (measuring != null) {
       measuring.completed(
           request.opcode().name(), System.nanoTime() - startNs, contentBytes(request, out), errno);
     }
-    device.send(out, -errno, request.unique());
+    channel.send(out, -errno, request.unique());
     return error == 0;
   }
 
@@ -175,7 +175,7 @@ final class RequestLoop {
 
   private static long contentBytes(FuseRequest request, ByteBuffer out) {
     return switch (request.opcode()) {
-      case READ -> out.position() - FuseDevice.OUT_HEADER;
+      case READ -> out.position() - FuseChannel.OUT_HEADER;
       case WRITE -> request.intAt(16);
       default -> 0;
     };

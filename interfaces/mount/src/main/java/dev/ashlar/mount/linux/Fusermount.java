@@ -75,8 +75,11 @@ final class Fusermount {
     Programs.Result result =
         Programs.run(List.of(PROGRAM, lazily ? "-uz" : "-u", "--", target.toString()));
     if (result.exitCode() != 0) {
-      throw new IOException(
-          result.errors().contains("busy") ? KernelMount.inUse(target) : result.errors());
+      throw new IOException(result.errors().contains("busy") ? inUse(target) : result.errors());
     }
+  }
+
+  static String inUse(Path target) {
+    return target + " is in use: stop the programs that use it, or add --force";
   }
 }

@@ -82,10 +82,6 @@ public record KernelMount(Path target, String type, String device) {
     Files.writeString(Path.of("/sys/class/bdi", device, "read_ahead_kb"), Integer.toString(kib));
   }
 
-  static String inUse(Path target) {
-    return target + " is in use: stop the programs that use it, or add --force";
-  }
-
   /** With {@code force}, also if it is in use: pending and later calls fail. */
   public void unmount(boolean force) throws IOException {
     if (!Libc.isRoot()) {
@@ -101,7 +97,7 @@ public record KernelMount(Path target, String type, String device) {
       Libc.unmount(target, force ? Libc.MNT_FORCE | Libc.MNT_DETACH : 0);
     } catch (Errno e) {
       throw new IOException(
-          e.number() == Errno.EBUSY ? inUse(target) : "Cannot " + e.getMessage(), e);
+          e.number() == Errno.EBUSY ? Fusermount.inUse(target) : "Cannot " + e.getMessage(), e);
     }
   }
 }

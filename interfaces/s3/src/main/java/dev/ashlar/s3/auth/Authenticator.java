@@ -6,12 +6,9 @@ import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
 import dev.ashlar.s3.wire.Uris;
 import java.io.IOException;
-import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
-import java.time.ZoneOffset;
-import java.time.format.DateTimeFormatter;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -33,10 +30,7 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
   static final String PAYLOAD_HEADER = "x-amz-content-sha256";
   static final String UNSIGNED = "UNSIGNED-PAYLOAD";
 
-  private static final Duration MAX_SKEW = Duration.ofMinutes(15);
   private static final Duration MAX_VALIDITY = Duration.ofDays(7);
-  private static final DateTimeFormatter TIME =
-      DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
   private static final Pattern CREDENTIAL =
       Pattern.compile("([^/]{1,128})/(\\d{8}/[^/]{0,64}/s3/aws4_request)");
   private static final Pattern SPACES = Pattern.compile("\\s+");
@@ -79,8 +73,9 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
       String[] pair = field.strip().split("=", 2);
       fields.put(pair[0], pair.length == 1 ? "" : pair[1]);
     }
-    Instant time = time(request.headers().get("x-amz-date", request.headers().get("date", "")));
-    requireRecent(time, clock.instant());
+    Instant time =
+        SigningRules.time(request.headers().get("x-amz-date", request.headers().get("date", "")));
+    SigningRules.requireRecent(time, clock.instant());
 
     String payload = request.header(PAYLOAD_HEADER);
     if (payload == null) {
@@ -94,13 +89,6 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
         S3Error.AUTHORIZATION_HEADER_MALFORMED);
   }
 
-  static void requireRecent(Instant time, Instant now) throws S3Exception {
-    if (Duration.between(time, now).abs().compareTo(MAX_SKEW) > 0) {
-      throw S3Error.REQUEST_TIME_TOO_SKEWED.because(
-          "The clocks of the client and the gateway differ by more than 15 minutes");
-    }
-  }
-
   private Signature fromQuery(Request request) throws IOException {
     String expires = request.parameter("X-Amz-Expires");
     if (!request.parameter("X-Amz-Algorithm").equals(Signature.ALGORITHM)
@@ -108,13 +96,13 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
       throw S3Error.AUTHORIZATION_QUERY_MALFORMED.because(
           "A presigned URL needs " + Signature.ALGORITHM + " and X-Amz-Expires");
     }
-    Instant time = time(request.parameter("X-Amz-Date"));
+    Instant time = SigningRules.time(request.parameter("X-Amz-Date"));
     Duration validity = Duration.ofSeconds(Long.parseLong(expires));
     if (validity.compareTo(MAX_VALIDITY) > 0) {
       throw S3Error.ACCESS_DENIED.because("A presigned URL can be valid for a week at most");
     }
     if (!clock.instant().isBefore(time.plus(validity))
-        || time.isAfter(clock.instant().plus(MAX_SKEW))) {
+        || time.isAfter(clock.instant().plus(SigningRules.MAX_SKEW))) {
       throw S3Error.ACCESS_DENIED.because("Request has expired, or is not valid yet");
     }
     String payload =
@@ -129,7 +117,7 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
             request.parameter(QUERY_SIGNATURE),
             S3Error.AUTHORIZATION_QUERY_MALFORMED);
     for (Map.Entry<String, String> parameter : request.query().entrySet()) {
-      if (standsForHeader(parameter.getKey()) && !parameter.equals(PLACEHOLDER)) {
+      if (SigningRules.standsForHeader(parameter.getKey()) && !parameter.equals(PLACEHOLDER)) {
         request.addHeader(parameter.getKey(), parameter.getValue());
       }
     }
@@ -162,8 +150,8 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
     }
     Matcher credential =
         credential(form.getOrDefault("x-amz-credential", ""), S3Error.INVALID_ARGUMENT);
-    Instant day = time(credential.group(2).substring(0, 8) + "T000000Z");
-    if (day.isAfter(clock.instant().plus(MAX_SKEW))
+    Instant day = SigningRules.time(credential.group(2).substring(0, 8) + "T000000Z");
+    if (day.isAfter(clock.instant().plus(SigningRules.MAX_SKEW))
         || day.plus(MAX_VALIDITY.plusDays(1)).isBefore(clock.instant())) {
       throw S3Error.ACCESS_DENIED.because("A form is valid for a week after its credential's date");
     }
@@ -177,7 +165,7 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
       throws IOException {
     Matcher credential = credential(credentialText, malformed);
     String scope = credential.group(2);
-    String stamp = TIME.format(time);
+    String stamp = SigningRules.TIME.format(time);
     if (!stamp.regionMatches(0, scope, 0, 8)) {
       throw malformed.because("The date of the credential is not that of the request");
     }
@@ -199,7 +187,7 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
     Set<String> signed = new LinkedHashSet<>(List.of(signedHeaders.split(";", -1)));
     for (Map.Entry<String, String> header : request.headers()) {
       String name = header.getKey().toLowerCase(Locale.ROOT);
-      if ((name.equals("host") || (isAmzName(name) && !name.equals(PAYLOAD_HEADER)))
+      if ((name.equals("host") || (SigningRules.isAmzName(name) && !name.equals(PAYLOAD_HEADER)))
           && !signed.contains(name)) {
         throw S3Error.ACCESS_DENIED.because("The header " + name + " must be signed");
       }
@@ -221,26 +209,6 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
               + SPACES.matcher(String.join(",", request.headers().getAll(name))).replaceAll(" "));
     }
     return lines.add("").add(signedHeaders).add(payload).toString();
-  }
-
-  /** Whether SDKs move the header of this name into a presigned URL. */
-  static boolean standsForHeader(String name) {
-    return isAmzName(name)
-        || name.equalsIgnoreCase("content-type")
-        || name.equalsIgnoreCase("content-md5");
-  }
-
-  public static boolean isAmzName(String name) {
-    return name.regionMatches(true, 0, "x-amz-", 0, 6);
-  }
-
-  static Instant time(String text) throws S3Exception {
-    try {
-      return (text.contains(" ") ? DateTimeFormatter.RFC_1123_DATE_TIME : TIME)
-          .parse(text, Instant::from);
-    } catch (DateTimeException e) {
-      throw S3Error.ACCESS_DENIED.because("The request needs a valid X-Amz-Date", e);
-    }
   }
 
   public static S3Exception anonymous() {

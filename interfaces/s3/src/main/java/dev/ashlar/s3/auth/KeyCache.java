@@ -4,7 +4,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.security.SignatureV4;
 import dev.ashlar.s3.wire.S3Error;
-import dev.ashlar.s3.wire.S3Exception;
 import java.io.IOException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -63,7 +62,7 @@ public final class KeyCache {
             S3Error.SIGNATURE_DOES_NOT_MATCH.because(
                 "The signature is wrong: check the secret key. A proxy must pass on the Host header and the path unchanged",
                 e);
-        case UNSUPPORTED_VERSION -> S3Exception.of(e);
+        case UNSUPPORTED_VERSION -> S3Error.translate(e);
         default ->
             S3Error.SERVICE_UNAVAILABLE.because(
                 "The gateway cannot reach the masters to check the signature: see its log", e);

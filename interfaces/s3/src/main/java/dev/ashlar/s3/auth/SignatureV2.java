@@ -68,7 +68,7 @@ public record SignatureV2(KeyCache keys, Instant now) {
     }
     String amzDate = request.header("x-amz-date");
     String date = request.headers().get("date", "");
-    Authenticator.requireRecent(Authenticator.time(amzDate == null ? date : amzDate), now);
+    SigningRules.requireRecent(SigningRules.time(amzDate == null ? date : amzDate), now);
     return verify(request, credential[0], amzDate == null ? date : "", credential[1]);
   }
 
@@ -79,7 +79,7 @@ public record SignatureV2(KeyCache keys, Instant now) {
     }
     for (Map.Entry<String, String> parameter : request.query().entrySet()) {
       String name = parameter.getKey().toLowerCase(Locale.ROOT);
-      if (Authenticator.standsForHeader(name)) {
+      if (SigningRules.standsForHeader(name)) {
         request.addHeader(name, parameter.getValue());
       }
     }
@@ -94,7 +94,7 @@ public record SignatureV2(KeyCache keys, Instant now) {
     }
     SortedMap<String, String> amz = new TreeMap<>();
     for (Map.Entry<String, String> header : request.headers()) {
-      if (Authenticator.isAmzName(header.getKey())) {
+      if (SigningRules.isAmzName(header.getKey())) {
         amz.merge(
             header.getKey().toLowerCase(Locale.ROOT),
             header.getValue().strip(),

@@ -53,7 +53,7 @@ final class BucketClosing implements Subtrees.Visitor {
     if (!S3Names.isBucket(name)) {
       throw new UsageException("'" + name + "' is not a valid bucket name: " + S3Names.BUCKET_RULE);
     }
-    String path = Subtrees.child(Paths.normalize(S3Command.root(in)), name);
+    String path = Subtrees.child(Paths.normalize(RootOption.read(in)), name);
     try (Connection connection = Connection.open(in)) {
       AshlarFileSystem fs = connection.fs();
       MasterReply.Resolved bucket = fs.resolve(path, false);

@@ -23,7 +23,7 @@ final class S3Buckets {
     if (!S3Names.isNewBucket(name)) {
       throw new UsageException("'" + name + "' is not a valid bucket name: " + S3Names.BUCKET_RULE);
     }
-    String root = S3Command.root(in);
+    String root = RootOption.read(in);
     try (Connection connection = Connection.open(in)) {
       AshlarFileSystem fs = connection.fs();
       var _ = fs.objects(root).createBucket(fs.mkdirs(root, 0755).inode(), name);
@@ -34,7 +34,7 @@ final class S3Buckets {
   }
 
   static void list(Invocation in) throws UsageException, IOException {
-    String root = S3Command.root(in);
+    String root = RootOption.read(in);
     try (Connection connection = Connection.open(in)) {
       AshlarFileSystem fs = connection.fs();
       List<Listed> buckets =

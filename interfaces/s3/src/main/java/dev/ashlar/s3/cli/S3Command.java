@@ -68,9 +68,7 @@ public final class S3Command extends CompoundCommand {
 
   @Override
   public List<Action> subcommands() {
-    Option root =
-        CommandOptions.value(
-            "root", "DIR", "the directory of the buckets; default " + S3Gateway.DEFAULT_ROOT);
+    Option root = RootOption.option();
     Options gateway =
         CommandOptions.add(
             http.options(),
@@ -204,18 +202,8 @@ public final class S3Command extends CompoundCommand {
     }
   }
 
-  static String root(Invocation in) throws UsageException {
-    String root = in.text("root", S3Gateway.DEFAULT_ROOT);
-    if (!root.startsWith("/") || List.of(root.split("/", -1)).contains("..")) {
-      throw new UsageException(
-          "--root takes an absolute path in the cluster without '..', such as "
-              + S3Gateway.DEFAULT_ROOT);
-    }
-    return root;
-  }
-
   private static S3Gateway.Settings settings(Invocation in) throws UsageException, FailedException {
-    String root = root(in);
+    String root = RootOption.read(in);
     String domain = in.text("domain", "").toLowerCase(Locale.ROOT);
     if (in.has("domain") && !domain.matches("[a-z0-9]([a-z0-9.-]*[a-z0-9])?")) {
       throw new UsageException("--domain takes a host name without a port, such as s3.example.com");

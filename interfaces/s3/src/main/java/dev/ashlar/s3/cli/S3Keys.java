@@ -9,10 +9,10 @@ import dev.ashlar.cli.output.TextTable;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.snapshot.LockOptions;
 import dev.ashlar.client.AccessKeys;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.s3.S3Names;
+import dev.ashlar.s3.previous.PreviousRelease;
 import dev.ashlar.s3.wire.LeadingSlashes;
 import java.io.IOException;
 import java.io.InputStream;
@@ -65,7 +65,7 @@ final class S3Keys {
     String secret = givenSecret(in);
     try (Connection connection = Connection.open(in)) {
       AccessKeys keys = connection.fs().accessKeys();
-      KeyLimits limits = supported(wanted, connection.fs().featureLevel(), in);
+      KeyLimits limits = PreviousRelease.supported(wanted, connection.fs().featureLevel(), in);
       if (secret != null && keys.list().stream().anyMatch(key -> key.id().equals(id))) {
         throw new FailedException(
             "There is already a key with the id " + id + ": see 'ashlar s3 key list'");
@@ -95,25 +95,6 @@ final class S3Keys {
         out.println("The key expires at " + Instant.ofEpochMilli(limits.expiresMs()) + ".");
       }
     }
-  }
-
-  /** During a rolling upgrade, the masters cannot yet store that a key lacks the right. */
-  private static KeyLimits supported(KeyLimits wanted, int level, Invocation in) {
-    if (!wanted.noBypass() || level >= FeatureLevel.GOVERNANCE_RIGHT) {
-      return wanted;
-    }
-    var limits =
-        new KeyLimits(
-            wanted.prefix(), wanted.noDelete(), wanted.expiresMs(), wanted.owner(), false);
-    if (limits.bypassesGovernance() && !in.has("read-only")) {
-      in.terminal()
-          .err()
-          .println(
-              "ashlar s3: this key can bypass governance mode, like every key below feature level "
-                  + FeatureLevel.GOVERNANCE_RIGHT
-                  + ". Replace it after 'ashlar upgrade'");
-    }
-    return limits;
   }
 
   /** Returns null without --access-key. No argument has the secret, since others can see those. */

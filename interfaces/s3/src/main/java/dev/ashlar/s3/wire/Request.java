@@ -87,4 +87,8 @@ public record Request(
       headers.set(name, Uris.toHeader(text));
     }
   }
+
+  public boolean isRead() {
+    return method().equals("GET") || method().equals("HEAD");
+  }
 }

@@ -1,5 +1,8 @@
 package dev.ashlar.s3.wire;
 
+import dev.ashlar.client.DirectoryQuotas;
+import dev.ashlar.protocol.AshlarException;
+
 /** The error codes that the gateway sends. */
 public enum S3Error {
   ACCESS_DENIED("AccessDenied", 403),
@@ -88,5 +91,28 @@ public enum S3Error {
 
   public S3Exception because(String message, Throwable cause) {
     return new S3Exception(this, message, cause);
+  }
+
+  /** Translates the errors of the cluster that mean the same for every operation. */
+  public static S3Exception translate(AshlarException e) {
+    S3Error error =
+        switch (e.code()) {
+          case NOT_DIRECTORY, IS_DIRECTORY -> KEY_CONFLICT;
+          case NOT_FOUND -> NO_SUCH_BUCKET;
+          case NAME_TOO_LONG -> KEY_TOO_LONG;
+          case TOO_LARGE -> ENTITY_TOO_LARGE;
+          case INVALID -> INVALID_REQUEST;
+          case UNSUPPORTED_VERSION -> NOT_IMPLEMENTED;
+          case PERMISSION -> ACCESS_DENIED;
+          case NO_SPACE -> DirectoryQuotas.isExceeded(e) ? QUOTA_EXCEEDED : INSUFFICIENT_STORAGE;
+          case INTERNAL, CORRUPT -> INTERNAL_ERROR;
+          case DATA_LOST -> DATA_LOST; // clients would retry a 5xx
+          default -> SERVICE_UNAVAILABLE;
+        };
+    return error.because(String.valueOf(e.getMessage()), e);
+  }
+
+  public static S3Exception unsupported(String feature) {
+    return NOT_IMPLEMENTED.because(feature + " is not implemented");
   }
 }
