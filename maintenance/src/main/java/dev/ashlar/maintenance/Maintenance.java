@@ -1,7 +1,7 @@
 package dev.ashlar.maintenance;
 
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.s3.LifecycleJob;
+import dev.ashlar.s3.expiry.LifecycleJob;
 
 /** The jobs of a master's maintenance process. */
 public final class Maintenance {

@@ -5,6 +5,7 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.admin.Drains;
 import dev.ashlar.host.admin.SecurityCommand;
 import dev.ashlar.host.previous.PreviousRelease;
+import dev.ashlar.host.setup.membership.Cluster;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.KnownHost;
 import java.io.IOException;

@@ -8,6 +8,8 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.host.admin.Confirmation;
 import dev.ashlar.host.admin.MetadataCommand;
+import dev.ashlar.host.setup.install.HostRecovery;
+import dev.ashlar.host.setup.machine.Host;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -4,6 +4,8 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.host.setup.machine.Host;
+import dev.ashlar.host.setup.membership.Cluster;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.concurrent.Retry;

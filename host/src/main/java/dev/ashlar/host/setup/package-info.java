@@ -1,4 +1,4 @@
-/** Sets up, checks and retires a host that runs Ashlar under systemd. */
+/** The commands that set up, change and retire a host that runs Ashlar under systemd. */
 @NullMarked
 package dev.ashlar.host.setup;
 

@@ -17,6 +17,11 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.admin.DiskCommand;
 import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.host.setup.disks.BootEntries;
+import dev.ashlar.host.setup.disks.DiskActions;
+import dev.ashlar.host.setup.machine.Host;
+import dev.ashlar.host.setup.machine.Machine;
+import dev.ashlar.host.setup.machine.Masters;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.master.server.MasterConfig;
@@ -44,7 +49,7 @@ import java.util.stream.Stream;
  * A model of the host h1 in a temporary directory. It starts no program and opens no socket, and
  * can kill the running command before any of its effects. An unsafe effect fails the test.
  */
-final class FakeMachine implements Machine {
+public final class FakeMachine implements Machine {
   static final String NAME = "h1";
 
   /** Ends a command as a signal would: no catch clause sees it. */
@@ -80,7 +85,7 @@ final class FakeMachine implements Machine {
   private int queries;
   private int authorities;
 
-  FakeMachine(Path root) throws IOException {
+  public FakeMachine(Path root) throws IOException {
     this.root = root;
     host = new Host(this);
     for (String directory :

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.host.setup.membership.Cluster;
 import dev.ashlar.protocol.World;
 import java.lang.reflect.Proxy;
 import java.util.ArrayList;

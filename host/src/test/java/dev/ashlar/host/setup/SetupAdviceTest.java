@@ -4,6 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.host.setup.doctor.HostChecks;
+import dev.ashlar.host.setup.doctor.ProductionAdvice;
+import dev.ashlar.host.setup.machine.Host;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

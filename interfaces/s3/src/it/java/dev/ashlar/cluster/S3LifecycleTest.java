@@ -9,7 +9,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.s3.LifecycleJob;
+import dev.ashlar.s3.expiry.LifecycleJob;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

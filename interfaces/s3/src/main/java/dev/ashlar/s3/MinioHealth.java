@@ -1,5 +1,7 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.s3.request.Response;
+import dev.ashlar.s3.storage.Storage;
 import dev.ashlar.s3.wire.Request;
 import java.io.IOException;
 import java.util.List;

@@ -1,5 +1,6 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.s3.storage.Preconditions;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;

@@ -1,4 +1,7 @@
-/** The S3 gateway: its operations on buckets and objects. It is not part of the library. */
+/**
+ * The S3 gateway: it accepts requests, and routes them to their operations. It is not part of the
+ * library.
+ */
 @NullMarked
 package dev.ashlar.s3;
 

@@ -16,7 +16,6 @@ import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.transfer.Change;
 import dev.ashlar.client.transfer.Replica;
-import dev.ashlar.launcher.Main;
 import dev.ashlar.launcher.Commands;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;

@@ -21,7 +21,7 @@ import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectVersion;
-import dev.ashlar.s3.S3Names;
+import dev.ashlar.s3.wire.S3Names;
 import java.io.IOException;
 import java.util.Map;
 import java.util.SortedSet;

@@ -8,7 +8,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.s3.S3Names;
+import dev.ashlar.s3.wire.S3Names;
 import java.io.IOException;
 import java.util.List;
 
