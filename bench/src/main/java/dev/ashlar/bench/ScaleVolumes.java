@@ -9,7 +9,7 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.ScheduledNames;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;

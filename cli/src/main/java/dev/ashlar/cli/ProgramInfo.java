@@ -1,6 +1,6 @@
 package dev.ashlar.cli;
 
-import dev.ashlar.protocol.internal.process.Release;
+import dev.ashlar.protocol.Release;
 
 /** The version and main class of Ashlar, for packages that must not depend on the launcher. */
 public final class ProgramInfo {

@@ -1,7 +1,7 @@
 package dev.ashlar.cli;
 
 import dev.ashlar.linux.Libc;
-import dev.ashlar.protocol.internal.text.SafeText;
+import dev.ashlar.protocol.SafeText;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
 import java.io.FileInputStream;

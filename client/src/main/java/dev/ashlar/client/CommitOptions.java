@@ -13,22 +13,25 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CommitOptions {
   /** No extended attributes, no condition, and mode 0755 for missing directories. */
-  public static final CommitOptions DEFAULT = new CommitOptions(List.of(), null, 0755, null);
+  public static final CommitOptions DEFAULT = new CommitOptions(List.of(), null, 0755, false, null);
 
   private final List<CommitFiles.Xattr> xattrs;
   private final CommitFiles.@Nullable Condition condition;
   private final int directoryMode;
+  private final boolean isObject;
   private final @Nullable Owner owner;
 
   private CommitOptions(
       List<CommitFiles.Xattr> xattrs,
       CommitFiles.@Nullable Condition condition,
       int directoryMode,
+      boolean isObject,
       @Nullable Owner owner) {
     this.owner = owner;
     this.xattrs = xattrs;
     this.condition = condition;
     this.directoryMode = directoryMode;
+    this.isObject = isObject;
   }
 
   /** Adds an extended attribute. Each may have 64 KiB, and all of them about 1 MiB. */
@@ -36,7 +39,11 @@ public final class CommitOptions {
     CommitFiles.Xattr added =
         new CommitFiles.Xattr(Objects.requireNonNull(name, "name"), value.clone());
     return new CommitOptions(
-        Stream.concat(xattrs.stream(), Stream.of(added)).toList(), condition, directoryMode, owner);
+        Stream.concat(xattrs.stream(), Stream.of(added)).toList(),
+        condition,
+        directoryMode,
+        isObject,
+        owner);
   }
 
   /**
@@ -48,6 +55,7 @@ public final class CommitOptions {
         xattrs,
         new CommitFiles.Condition(expected.inode(), expected.version()),
         directoryMode,
+        isObject,
         owner);
   }
 
@@ -57,8 +65,7 @@ public final class CommitOptions {
       throw new IllegalArgumentException(
           "A mode must be 0 to 07777, not 0" + Integer.toOctalString(mode));
     }
-    return new CommitOptions(
-        xattrs, condition, mode | (directoryMode & CommitFiles.Name.IMPLICIT), owner);
+    return new CommitOptions(xattrs, condition, mode, isObject, owner);
   }
 
   /**
@@ -67,7 +74,7 @@ public final class CommitOptions {
    * one that it replaces, and follows the versioning and locks of its bucket.
    */
   public CommitOptions withImplicitDirectories() {
-    return new CommitOptions(xattrs, condition, directoryMode | CommitFiles.Name.IMPLICIT, owner);
+    return new CommitOptions(xattrs, condition, directoryMode, true, owner);
   }
 
   /**
@@ -75,7 +82,7 @@ public final class CommitOptions {
    * -1, the file may get only the group.
    */
   public CommitOptions withOwner(Owner newOwner) {
-    return new CommitOptions(xattrs, condition, directoryMode, newOwner);
+    return new CommitOptions(xattrs, condition, directoryMode, isObject, newOwner);
   }
 
   @Nullable Owner owner() {
@@ -87,6 +94,7 @@ public final class CommitOptions {
         name.parent(),
         name.directories(),
         directoryMode,
+        isObject,
         name.name(),
         Objects.requireNonNullElse(condition, name.condition()),
         xattrs);

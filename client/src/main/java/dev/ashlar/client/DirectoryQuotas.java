@@ -26,7 +26,7 @@ public final class DirectoryQuotas {
 
   /** Whether a quota is the reason for a failure. */
   public static boolean isExceeded(IOException failure) {
-    return ErrorReason.QUOTA_EXCEEDED.isCauseOf(failure);
+    return AshlarException.hasReason(failure, ErrorReason.QUOTA_EXCEEDED);
   }
 
   /**

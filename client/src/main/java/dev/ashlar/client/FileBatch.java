@@ -92,7 +92,7 @@ public final class FileBatch {
         outcomes.add(
             new MasterReply.PackedOutcome(finish(files.get(i), packed.get(i), failure), null));
       } catch (AshlarException e) {
-        outcomes.add(new MasterReply.PackedOutcome(null, new ErrorReply(e.code(), e.getMessage())));
+        outcomes.add(new MasterReply.PackedOutcome(null, ErrorReply.of(e)));
         if (Retry.isOutage(e)) {
           failure = e; // each further file would wait as long
         }

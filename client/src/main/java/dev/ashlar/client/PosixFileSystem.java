@@ -373,7 +373,7 @@ public final class PosixFileSystem implements Closeable {
       return;
     }
     Attr attr = Calls.orNull(() -> lookup(parent, name), ErrorCode.NOT_FOUND);
-    if (attr != null && NodeType.of(attr) == NodeType.FILE) {
+    if (attr != null && attr.nodeType() == NodeType.FILE) {
       Calls.attempt(() -> files.retain(attr.inode()), ErrorCode.NOT_FOUND);
     }
   }
@@ -429,7 +429,7 @@ public final class PosixFileSystem implements Closeable {
       throws AshlarException {
     try {
       Attr attr = lookup(parent, name);
-      if (attr.isDirectory() || NodeType.of(attr) == NodeType.FILE) {
+      if (attr.isDirectory() || attr.nodeType() == NodeType.FILE) {
         return open(attr.inode(), OpenMode.WRITE);
       }
     } catch (AshlarException e) {

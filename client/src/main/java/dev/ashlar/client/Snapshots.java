@@ -267,8 +267,8 @@ public final class Snapshots {
 
   /** Whether a lock or a hold caused a failure. */
   public static boolean isProtected(AshlarException failure) {
-    return ErrorReason.SNAPSHOT_LOCKED.isCauseOf(failure)
-        || ErrorReason.SNAPSHOT_HELD.isCauseOf(failure);
+    return AshlarException.hasReason(failure, ErrorReason.SNAPSHOT_LOCKED)
+        || AshlarException.hasReason(failure, ErrorReason.SNAPSHOT_HELD);
   }
 
   /**

@@ -33,7 +33,7 @@ public final class FileStatus {
 
   /** Whether it is a regular file. Devices, sockets and pipes are not. */
   public boolean isFile() {
-    return NodeType.of(attr) == NodeType.FILE;
+    return attr.nodeType() == NodeType.FILE;
   }
 
   /** Whether it is a directory. */
@@ -43,7 +43,7 @@ public final class FileStatus {
 
   /** Whether it is a symbolic link. */
   public boolean isSymbolicLink() {
-    return NodeType.of(attr) == NodeType.SYMLINK;
+    return attr.nodeType() == NodeType.SYMLINK;
   }
 
   /**
@@ -113,6 +113,6 @@ public final class FileStatus {
   /** Returns the path, the type and the size, for people to read. */
   @Override
   public String toString() {
-    return path + " (" + NodeType.of(attr) + ", " + size() + ")";
+    return path + " (" + attr.nodeType() + ", " + size() + ")";
   }
 }

@@ -13,7 +13,7 @@ import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.job.Job;
 import dev.ashlar.protocol.internal.names.OutgrownPolicies;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.JobStatus;
@@ -151,7 +151,7 @@ final class DefaultPolicyFollower implements Job {
         return false;
       }
       String policy =
-          NodeType.of(attr) == NodeType.FILE && outgrown.earlier().contains(attr.policy())
+          attr.nodeType() == NodeType.FILE && outgrown.earlier().contains(attr.policy())
               ? follow(path, attr)
               : attr.policy();
       if (ofVolume && policy.equals(outgrown.target())) {

@@ -159,7 +159,7 @@ public final class ScheduledSnapshots implements Job {
       failures.remove(schedule);
       dueMs.put(schedule, Math.min(nextMs, resumeMs));
     } catch (AshlarException | RuntimeException e) {
-      if (!ErrorReason.TARGET_CHANGED.isCauseOf(e)) {
+      if (!AshlarException.hasReason(e, ErrorReason.TARGET_CHANGED)) {
         failures.put(schedule, e);
       }
       dueMs.put(schedule, Math.min(nextMs, nowMs + RETRY_MS));
@@ -215,7 +215,7 @@ public final class ScheduledSnapshots implements Job {
               .names();
       Attr file =
           Calls.orNull(() -> files.lookup(schedule.directory(), volume), ErrorCode.NOT_FOUND);
-      if (file != null && NodeType.of(file) == NodeType.FILE && !isTaken(names, slotMs, nowMs)) {
+      if (file != null && file.nodeType() == NodeType.FILE && !isTaken(names, slotMs, nowMs)) {
         snapshots.add(
             new VolumeRef(volume, SnapshotNames.unused(ScheduledNames.PREFIX, slotMs, names)));
       }

@@ -4,7 +4,7 @@ import dev.ashlar.client.transfer.Change;
 import dev.ashlar.client.transfer.ChangeSink;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.codec.RecordCodec;
 import java.io.BufferedOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;

@@ -16,7 +16,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.Messages;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -188,7 +188,7 @@ class BlockReporterTest {
             1,
             0,
             Long.MAX_VALUE);
-    int bytes = RecordCodec.encodeMessage(message).length;
+    int bytes = Messages.encode(message).length;
     assertTrue(bytes < 2 << 20, bytes + " bytes");
   }
 

@@ -15,7 +15,7 @@ import dev.ashlar.cli.status.ProcessesQuery;
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.internal.process.Release;
+import dev.ashlar.protocol.Release;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply.Features;
 import dev.ashlar.protocol.message.MonitorReply.ServerRelease;

@@ -78,7 +78,7 @@ public final class StatCommand extends FileCommand {
 
   /** Only the leader knows the locations of blocks. */
   private static boolean showsLayout(Attr a, Invocation in) {
-    return NodeType.of(a) == NodeType.FILE && !in.has("stale");
+    return a.nodeType() == NodeType.FILE && !in.has("stale");
   }
 
   private static void print(
@@ -92,10 +92,10 @@ public final class StatCommand extends FileCommand {
     out.println("  name " + in.terminal().printable(path) + target);
     out.println(
         "  type "
-            + NodeType.of(a).name().toLowerCase(Locale.ROOT)
+            + a.nodeType().name().toLowerCase(Locale.ROOT)
             + ", inode "
             + a.inode()
-            + (NodeType.of(a).isDevice() ? ", device number " : ", version ")
+            + (a.nodeType().isDevice() ? ", device number " : ", version ")
             + a.version()
             + ", links "
             + a.links());
@@ -109,7 +109,7 @@ public final class StatCommand extends FileCommand {
     out.println("access " + Times.exact(a.accessedNs()));
     out.println("modify " + Times.exact(a.modifiedNs()));
     out.println("change " + Times.exact(a.changedNs()));
-    if (a.type() == FileType.SYMLINK || NodeType.of(a).isSpecial()) {
+    if (a.type() == FileType.SYMLINK || a.nodeType().isSpecial()) {
       return;
     }
     out.println("policy " + (a.policy().isEmpty() ? "inherited" : a.policy()));

@@ -159,7 +159,7 @@ final class DamagedChunks {
         p.index(),
         p.chunk(),
         p.version(),
-        p.base(),
+        p.lostBlocks(),
         p.storedLength(),
         p.validLength(),
         p.group(),

@@ -2,8 +2,8 @@ package dev.ashlar.cli.fsck;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
-import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;

@@ -40,7 +40,7 @@ public final class JsonOutput {
     Map<String, @Nullable Object> fields = new LinkedHashMap<>();
     fields.put("path", path);
     fields.put("name", Paths.name(path));
-    fields.put("type", NodeType.of(attr).name().toLowerCase(Locale.ROOT));
+    fields.put("type", attr.nodeType().name().toLowerCase(Locale.ROOT));
     fields.put("size", attr.size());
     fields.put("mode", "%04o".formatted(attr.mode() & ~NodeType.MASK));
     fields.put("uid", Integer.toUnsignedLong(attr.uid()));
@@ -53,8 +53,8 @@ public final class JsonOutput {
     fields.put("changed", Instant.EPOCH.plusNanos(attr.changedNs()).toString());
     fields.put("policy", attr.policy().isEmpty() ? null : attr.policy());
     fields.put("target", target);
-    if (NodeType.of(attr).isDevice()) {
-      fields.put("rdev", NodeType.rdev(attr));
+    if (attr.nodeType().isDevice()) {
+      fields.put("rdev", attr.rdev());
     }
     return fields;
   }

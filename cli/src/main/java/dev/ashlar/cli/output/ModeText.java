@@ -1,6 +1,5 @@
 package dev.ashlar.cli.output;
 
-import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 
 /** Type and permissions as ls shows them: drwxr-xr-x. */
@@ -10,7 +9,7 @@ public final class ModeText {
   public static String of(Attr attr) {
     char[] text = "-rwxrwxrwx".toCharArray();
     text[0] =
-        switch (NodeType.of(attr)) {
+        switch (attr.nodeType()) {
           case FILE -> '-';
           case FIFO -> 'p';
           case SOCKET -> 's';

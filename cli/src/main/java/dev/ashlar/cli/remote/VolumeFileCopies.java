@@ -3,7 +3,7 @@ package dev.ashlar.cli.remote;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.volume.files.StoreLinks;
 import dev.ashlar.volume.files.VolumeDirectory;
 

@@ -27,7 +27,7 @@ import dev.ashlar.protocol.internal.job.Job;
 import dev.ashlar.protocol.internal.job.JobReporter;
 import dev.ashlar.protocol.internal.job.JobRunner;
 import dev.ashlar.protocol.internal.names.CopyHolds;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;

@@ -17,7 +17,6 @@ import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
-import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Modes;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
@@ -476,7 +475,7 @@ public final class Get implements AutoCloseable {
 
   /** A copy of a FIFO, socket or device would silently be an empty file. */
   static void refuseSpecial(Attr attr, String path) throws IOException {
-    if (NodeType.of(attr).isSpecial()) {
+    if (attr.nodeType().isSpecial()) {
       throw new FailedException(path + " is a special file; copy it through a mount");
     }
   }

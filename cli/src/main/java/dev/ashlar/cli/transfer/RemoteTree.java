@@ -96,7 +96,7 @@ public final class RemoteTree {
    */
   @Nullable FileAttributes kept(Place place) throws IOException {
     Attr old = place.existing();
-    return old == null || NodeType.of(old) != NodeType.FILE
+    return old == null || old.nodeType() != NodeType.FILE
         ? null
         : FileAttributes.keptFrom(old, xattrs(files, old));
   }

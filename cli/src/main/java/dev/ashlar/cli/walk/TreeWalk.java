@@ -43,7 +43,7 @@ public final class TreeWalk<S> {
     }
 
     public NodeType type() {
-      return NodeType.of(attr);
+      return attr.nodeType();
     }
   }
 

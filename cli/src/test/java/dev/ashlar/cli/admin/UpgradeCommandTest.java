@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.internal.process.Release;
+import dev.ashlar.protocol.Release;
 import dev.ashlar.protocol.message.FeatureReply.Features;
 import java.util.List;
 import org.junit.jupiter.api.Test;

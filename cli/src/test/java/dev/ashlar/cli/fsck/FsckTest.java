@@ -235,7 +235,7 @@ class FsckTest {
             c.index(),
             c.chunk(),
             version,
-            c.base(),
+            c.lostBlocks(),
             c.storedLength(),
             c.validLength(),
             c.group(),

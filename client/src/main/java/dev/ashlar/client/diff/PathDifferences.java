@@ -68,15 +68,12 @@ public final class PathDifferences {
     if (before != null
         && after != null
         && !before.isDirectory()
-        && NodeType.of(before) == NodeType.of(after)
+        && before.nodeType() == after.nodeType()
         && inNew.take(before) == null
         && inOld.take(after) == null) {
       visitor.visit(
           new Item(
-              Kind.CHANGED,
-              newPath,
-              null,
-              NodeType.of(after))); // such as a link with another target
+              Kind.CHANGED, newPath, null, after.nodeType())); // such as a link with another target
       return;
     }
     if (before != null) {
@@ -99,9 +96,9 @@ public final class PathDifferences {
           TreeReply.Located there = other.take(attr);
           if (there == null
               || !(attr.isDirectory() || (attr.links() == 1 && there.attr().links() == 1))) {
-            visitor.visit(new Item(kind, path, null, NodeType.of(attr)));
+            visitor.visit(new Item(kind, path, null, attr.nodeType()));
           } else if (kind == Kind.ADDED) {
-            visitor.visit(new Item(Kind.RENAMED, path, there.path(), NodeType.of(attr)));
+            visitor.visit(new Item(Kind.RENAMED, path, there.path(), attr.nodeType()));
           }
           return there == null && attr.isDirectory();
         };
@@ -114,7 +111,7 @@ public final class PathDifferences {
     Attr before = Objects.requireNonNull(inode.before());
     Attr after = Objects.requireNonNull(inode.after());
     if (inode.xattrs() || TreeDifferences.differ(fs, before, after)) {
-      visitor.visit(new Item(Kind.CHANGED, inode.newPath(), null, NodeType.of(after)));
+      visitor.visit(new Item(Kind.CHANGED, inode.newPath(), null, after.nodeType()));
     }
   }
 

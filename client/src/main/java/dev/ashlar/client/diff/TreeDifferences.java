@@ -156,7 +156,7 @@ public final class TreeDifferences {
       return !after.isDirectory()
           && (before.modifiedNs() != after.modifiedNs()
               || before.size() != after.size()
-              || (NodeType.of(after) == NodeType.FILE
+              || (after.nodeType() == NodeType.FILE
                   && !isSameVersion(before, after)
                   && new ChangedRanges(fs, before, after).next() != null));
     } catch (AshlarException e) {
@@ -261,9 +261,9 @@ public final class TreeDifferences {
   }
 
   private static boolean isSameKind(Attr before, Attr after) {
-    return NodeType.of(before) == NodeType.of(after)
+    return before.nodeType() == after.nodeType()
         && (after.isDirectory() || (before.links() == 1 && after.links() == 1))
-        && NodeType.rdev(before) == NodeType.rdev(after);
+        && before.rdev() == after.rdev();
   }
 
   private boolean isReplacement(Attr before, Attr after) throws AshlarException {
@@ -275,7 +275,7 @@ public final class TreeDifferences {
     boolean wasMovedHere = inOld.take(after) != null;
     return !wasMovedAway
         && !wasMovedHere
-        && (NodeType.of(after) != NodeType.SYMLINK
+        && (after.nodeType() != NodeType.SYMLINK
             || oldFs.readlink(before.inode()).equals(fs.readlink(after.inode())));
   }
 

@@ -35,7 +35,7 @@ record Attributes(Attr attr, Object fileKey) implements PosixFileAttributes {
 
   @Override
   public boolean isRegularFile() {
-    return NodeType.of(attr) == NodeType.FILE;
+    return attr.nodeType() == NodeType.FILE;
   }
 
   @Override
@@ -50,7 +50,7 @@ record Attributes(Attr attr, Object fileKey) implements PosixFileAttributes {
 
   @Override
   public boolean isOther() {
-    return NodeType.of(attr).isSpecial();
+    return attr.nodeType().isSpecial();
   }
 
   @Override

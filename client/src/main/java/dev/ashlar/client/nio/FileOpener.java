@@ -113,7 +113,7 @@ final class FileOpener {
         path = path.resolveSibling(Lookup.linkTarget(path, attr));
       } else if (attr.isDirectory() && !options.contains(WRITE)) {
         return fs.track(new ClusterFileChannel(start, attr, null, options));
-      } else if (NodeType.of(attr) != NodeType.FILE) {
+      } else if (attr.nodeType() != NodeType.FILE) {
         throw attr.isDirectory()
             ? Errors.failure(start, ErrorCode.IS_DIRECTORY, "Is a directory")
             : Errors.failure(start, ErrorCode.INVALID, "Not a regular file");

@@ -7,7 +7,7 @@ import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.client.nio.internal.ProviderAccess.Entry;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
@@ -87,7 +87,7 @@ final class Lookup {
     } catch (NoSuchFileException e) {
       return null;
     }
-    if (NodeType.of(found.attr()) == NodeType.FILE) {
+    if (found.attr().nodeType() == NodeType.FILE) {
       protectVolumes(path, found.parent(), found.name());
     }
     return path.getFileSystem().posix().current(found.attr());
@@ -112,7 +112,7 @@ final class Lookup {
   }
 
   static boolean isLink(Attr attr) {
-    return NodeType.of(attr) == NodeType.SYMLINK;
+    return attr.nodeType() == NodeType.SYMLINK;
   }
 
   static String linkTarget(ClusterPath path, Attr link) throws IOException {

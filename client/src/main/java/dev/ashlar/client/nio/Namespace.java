@@ -204,7 +204,7 @@ final class Namespace {
     checkOptions(options, COPY_ATTRIBUTES);
     boolean replace = options.contains(REPLACE_EXISTING);
     Attr attr = Lookup.attr(source, !options.contains(NOFOLLOW_LINKS));
-    NodeType type = NodeType.of(attr);
+    NodeType type = attr.nodeType();
     if (type.isSpecial()) {
       throw Errors.failure(
           source, ErrorCode.INVALID, "A special file can be copied only through a mount");

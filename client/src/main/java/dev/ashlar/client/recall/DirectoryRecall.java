@@ -7,7 +7,7 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.List;
@@ -83,7 +83,7 @@ public final class DirectoryRecall {
     try {
       fs.snapshots().delete(snapshot);
     } catch (AshlarException e) {
-      if (!ErrorReason.SNAPSHOT_HELD.isCauseOf(e) || !mayHaveVolumes()) {
+      if (!AshlarException.hasReason(e, ErrorReason.SNAPSHOT_HELD) || !mayHaveVolumes()) {
         throw e;
       }
       awaitRelease(name);

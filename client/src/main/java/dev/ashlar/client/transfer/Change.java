@@ -3,8 +3,8 @@ package dev.ashlar.client.transfer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.protocol.message.Tag;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -223,7 +223,7 @@ public final class TreeEditor implements ChangeSink, ChangeSink.Destination, Aut
   private void cloneRange(Change.Clone m) throws IOException {
     FileEditor content = content();
     Attr source = m.basePath().isEmpty() ? created(m.link()) : base.entry(m.basePath()).attr();
-    if (NodeType.of(source) != NodeType.FILE || m.sourceOffset() > source.size() - m.length()) {
+    if (source.nodeType() != NodeType.FILE || m.sourceOffset() > source.size() - m.length()) {
       throw Change.invalid("it clones a range that no file has");
     }
     content.addClone(m, source.inode());
@@ -315,7 +315,7 @@ public final class TreeEditor implements ChangeSink, ChangeSink.Destination, Aut
   }
 
   private void detach(String path, BasePaths.Found old, boolean needed) throws IOException {
-    boolean isFile = NodeType.of(old.attr()) == NodeType.FILE;
+    boolean isFile = old.attr().nodeType() == NodeType.FILE;
     boolean isHistory = isFile && !needed && versions.keepsHistoryOf(path);
     boolean vacates = !path.equals(replaced);
     boolean kept = needed || old.attr().isDirectory() || !mode.isLocal();
@@ -414,7 +414,7 @@ public final class TreeEditor implements ChangeSink, ChangeSink.Destination, Aut
       versions.reuseDirectory(parent.inode, m.name());
     }
     Attr existing = leftover(m.name());
-    if (existing != null && NodeType.of(existing) != wanted.type()) {
+    if (existing != null && existing.nodeType() != wanted.type()) {
       throw new AshlarException(ErrorCode.CONFLICT, m.name() + " was changed during the transfer");
     }
     if (existing != null) {
@@ -480,7 +480,7 @@ public final class TreeEditor implements ChangeSink, ChangeSink.Destination, Aut
         m.basePath().equals("/")
             ? new BasePaths.Found(0, "", fs.getattr(root))
             : base.entry(m.basePath());
-    if (NodeType.of(old.attr()) != wanted.type()) {
+    if (old.attr().nodeType() != wanted.type()) {
       throw Change.invalid(m.basePath() + " has another type in the base");
     }
     Attr live = present(old);
@@ -536,7 +536,7 @@ public final class TreeEditor implements ChangeSink, ChangeSink.Destination, Aut
   /** The live attributes of an object of the base that no earlier record has changed. */
   private Attr present(BasePaths.Found old) throws AshlarException {
     Attr named =
-        mode.isLocal() && NodeType.of(old.attr()) == NodeType.FILE && old.attr().links() == 1
+        mode.isLocal() && old.attr().nodeType() == NodeType.FILE && old.attr().links() == 1
             ? Calls.orNull(() -> liveNames.lookup(old.parent(), old.name()), ErrorCode.NOT_FOUND)
             : null;
     return named != null && named.inode() == old.inode() ? named : fs.getattr(old.inode());

@@ -11,11 +11,11 @@ import dev.ashlar.client.tree.Subtrees;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
-import dev.ashlar.protocol.internal.text.SafeText;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.FileType;
@@ -246,7 +246,7 @@ public final class TreeSender implements AutoCloseable {
   private void emitDetach(String path, boolean needed, @Nullable Attr successor)
       throws IOException {
     TreeEditor editor = local;
-    if (editor != null && successor != null && NodeType.of(successor) == NodeType.FILE) {
+    if (editor != null && successor != null && successor.nodeType() == NodeType.FILE) {
       tasks.then(() -> editor.expectSuccessor(path));
     }
     emit(new Change.Detach(path, needed));
@@ -299,7 +299,7 @@ public final class TreeSender implements AutoCloseable {
 
   /** The receiver's file to compare with; null if there is no comparison. */
   private ContentSender.@Nullable Original original(Attr old, String basePath) {
-    return compared == null || NodeType.of(old) != NodeType.FILE || old.size() == 0
+    return compared == null || old.nodeType() != NodeType.FILE || old.size() == 0
         ? null
         : new ContentSender.Original(compared, old, basePath);
   }
@@ -390,7 +390,7 @@ public final class TreeSender implements AutoCloseable {
       @Nullable Attr before, ContentSender.@Nullable Original original, Attr attr, Opening opening)
       throws IOException {
     boolean content =
-        NodeType.of(attr) == NodeType.FILE
+        attr.nodeType() == NodeType.FILE
             && (before == null || !TreeDifferences.isSameVersion(before, attr));
     tasks.start(() -> {
       CloneIndex.Clones found =
@@ -444,12 +444,12 @@ public final class TreeSender implements AutoCloseable {
       }
     }
     return new Change.Metadata(
-        NodeType.statMode(attr),
+        attr.statMode(),
         attr.uid(),
         attr.gid(),
         attr.modifiedNs(),
         attr.size(),
-        NodeType.rdev(attr),
+        attr.rdev(),
         attr.type() == FileType.SYMLINK ? fs.readlink(attr.inode()) : "",
         local == null || attr.isDirectory() ? "" : attr.policy(),
         xattrs);

@@ -9,7 +9,6 @@ import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Totals;
-import dev.ashlar.protocol.message.TypedError;
 import java.util.Optional;
 
 /** Checks that the total result of a command fits a quota. The masters check only each step. */
@@ -45,7 +44,7 @@ public final class QuotaLimits {
   private static void requireFit(TreeReply.Quota quota, long total, long limit, String unit)
       throws AshlarException {
     if (limit != 0 && total > limit) {
-      throw new TypedError(
+      throw new ErrorReply(
               ErrorCode.NO_SPACE,
               ErrorReply.QUOTA_EXCEEDED
                   + ": "

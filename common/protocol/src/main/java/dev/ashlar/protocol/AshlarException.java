@@ -1,8 +1,8 @@
 package dev.ashlar.protocol;
 
-import dev.ashlar.protocol.ReleasedErrors.Explanation;
 import java.io.IOException;
-import org.jspecify.annotations.Nullable;
+import java.util.Objects;
+import java.util.stream.Stream;
 
 /** A failed operation, with an {@link ErrorCode} and a one-sentence message for the user. */
 public final class AshlarException extends IOException {
@@ -11,27 +11,38 @@ public final class AshlarException extends IOException {
   /** The kind of the error. */
   private final ErrorCode code;
 
-  private final transient @Nullable Explanation explanation;
+  /** Tells apart errors with the same code. */
+  private final ErrorReason reason;
+
+  /** The detail that the reason refers to. */
+  private final String argument;
 
   /** Creates an error without a cause. */
   public AshlarException(ErrorCode code, String message) {
-    super(message);
-    this.code = code;
-    explanation = null;
+    this(code, message, ErrorReason.NONE, "");
   }
 
   /** Inherits the reason of a cause that has the same code. */
   public AshlarException(ErrorCode code, String message, Throwable cause) {
     super(message, cause);
     this.code = code;
-    explanation = cause instanceof AshlarException e && e.code == code ? e.explain() : null;
+    AshlarException same = cause instanceof AshlarException e && e.code == code ? e : null;
+    reason = same == null ? ErrorReason.NONE : same.reason;
+    argument = same == null ? "" : same.argument;
   }
 
   /** Creates an error with a reason, and the detail that the reason refers to. */
   public AshlarException(ErrorCode code, String message, ErrorReason reason, String argument) {
     super(message);
     this.code = code;
-    explanation = new Explanation(reason, argument);
+    this.reason = reason;
+    this.argument = argument;
+  }
+
+  /** Whether a failure, or one of its causes, has a reason. */
+  public static boolean hasReason(Throwable failure, ErrorReason reason) {
+    return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
+        .anyMatch(cause -> cause instanceof AshlarException e && e.reason == reason);
   }
 
   /** Never null, unlike that of other exceptions. */
@@ -47,16 +58,12 @@ public final class AshlarException extends IOException {
 
   /** Tells apart errors with the same code; {@link ErrorReason#NONE} for most. */
   public ErrorReason reason() {
-    return explain().reason();
+    return reason;
   }
 
   /** The detail that the {@link #reason} refers to; empty for most reasons. */
   public String argument() {
-    return explain().argument();
-  }
-
-  private Explanation explain() {
-    return explanation == null ? ReleasedErrors.explain(code, getMessage()) : explanation;
+    return argument;
   }
 
   /**

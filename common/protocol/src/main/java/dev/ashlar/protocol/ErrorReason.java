@@ -1,8 +1,5 @@
 package dev.ashlar.protocol;
 
-import java.util.Objects;
-import java.util.stream.Stream;
-
 /**
  * Tells apart errors that have the same {@link ErrorCode}. The order is the wire format: append
  * only. A reason that the receiver does not know reads as {@link #NONE}.
@@ -41,11 +38,5 @@ public enum ErrorReason {
   /** PERMISSION: a bucket with versioning could not keep a version through this change. */
   VERSIONED,
   /** PERMISSION: like {@link #VERSIONED}, for a move or a link that a copy can replace. */
-  NEEDS_COPY;
-
-  /** Whether a failure, or one of its causes, has this reason. */
-  public boolean isCauseOf(Throwable failure) {
-    return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
-        .anyMatch(cause -> cause instanceof AshlarException e && e.reason() == this);
-  }
+  NEEDS_COPY
 }

@@ -1,7 +1,5 @@
 package dev.ashlar.protocol;
 
-import dev.ashlar.protocol.internal.process.Release;
-
 /**
  * The levels of the replicated state. A log entry is applied under the level that the cluster had
  * when it was written. The level only rises, and only once every server supports the new one.
@@ -41,6 +39,9 @@ public final class FeatureLevel {
    * The commands in refusals quote their paths. Refusals are state, because sessions store them.
    */
   public static final int QUOTED_REFUSALS = 8;
+
+  /** The outcome of a packed file has the reason of its refusal, with the argument. */
+  public static final int TYPED_OUTCOMES = 8;
 
   /** The level of the previous release. No cluster serves clients at a lower one. */
   public static final int PREVIOUS = 7;

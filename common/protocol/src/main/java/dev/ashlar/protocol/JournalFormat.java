@@ -1,6 +1,5 @@
 package dev.ashlar.protocol;
 
-import dev.ashlar.protocol.message.ExtentCommand;
 import java.util.List;
 
 /**
@@ -22,7 +21,7 @@ public final class JournalFormat {
   public static final int MAX_BYTES = 4 << 20;
 
   /** Ranges of all records. They fit into one commit. */
-  public static final int MAX_RANGES = ExtentCommand.MAX_EDITS;
+  public static final int MAX_RANGES = 16_384;
 
   /** Encoded bytes of one record. */
   public static final int MAX_RECORD_BYTES = 272 << 10;

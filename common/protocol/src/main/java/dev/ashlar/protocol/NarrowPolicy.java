@@ -16,7 +16,7 @@ public final class NarrowPolicy {
   public static Policy of(Policy policy, int k, int m) {
     Policy.Kind code = policy.kind() == Policy.Kind.MIRROR ? Policy.Kind.RS : policy.kind();
     Policy.Kind kind = k == 1 ? Policy.Kind.MIRROR : code;
-    return new Policy(kind, k, m, policy.cellBytes(), blockBytes(policy)).withSsd(policy.ssd());
+    return new Policy(kind, k, m, policy.cellBytes(), blockBytes(policy), policy.ssd());
   }
 
   public static boolean isNarrow(Policy policy) {

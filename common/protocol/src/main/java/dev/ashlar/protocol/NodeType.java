@@ -1,6 +1,5 @@
 package dev.ashlar.protocol;
 
-import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 
 /**
@@ -47,15 +46,6 @@ public enum NodeType {
     return this == CHARACTER_DEVICE || this == BLOCK_DEVICE;
   }
 
-  /** The type of an inode. */
-  public static NodeType of(Attr attr) {
-    return switch (attr.type()) {
-      case DIRECTORY -> DIRECTORY;
-      case SYMLINK -> SYMLINK;
-      case FILE, PACK -> ofMode(attr.mode());
-    };
-  }
-
   /** The type in an st_mode; {@link #FILE} if it names none. */
   public static NodeType ofMode(int mode) {
     for (NodeType type : values()) {
@@ -64,15 +54,5 @@ public enum NodeType {
       }
     }
     return FILE;
-  }
-
-  /** The complete st_mode: type and permissions. */
-  public static int statMode(Attr attr) {
-    return of(attr).modeBits | attr.mode();
-  }
-
-  /** The device number of a device file, otherwise 0. */
-  public static long rdev(Attr attr) {
-    return of(attr).isDevice() ? attr.version() : 0;
   }
 }

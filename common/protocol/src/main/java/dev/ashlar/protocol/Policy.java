@@ -10,17 +10,16 @@ import org.jspecify.annotations.Nullable;
  * followed by the cell size as in {@code rs-6-3-64k}, and then by the maximum block size as in
  * {@code rs-6-3-64k-1024k}. The suffix {@code @ssd} stores the data on SSDs.
  *
- * <p>The device class is not a component, although {@link #equals} compares it. The constructors
- * always return a policy for hard disks, so a copy must end in {@code .withSsd(original.ssd())}.
- *
  * @param k the number of data blocks of a chunk (1 for a mirror)
  * @param m the number of parity blocks or additional copies, which is how many blocks may be lost
  * @param cellBytes the stripe unit: consecutive bytes of a file on one server; a multiple of {@link
  *     BlockLayout#SLICE_BYTES}
  * @param blockBytes the maximum block size; a multiple of the cell, up to {@link
  *     BlockLayout#BLOCK_BYTES}
+ * @param ssd whether the data is stored on the disks that are labelled as SSDs, and not on the
+ *     others
  */
-public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
+public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes, boolean ssd) {
   /** The family of the code. The order is the wire format: append only. */
   public enum Kind {
     /** Reed-Solomon, with any number of parity blocks. */
@@ -42,31 +41,6 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
 
   private static final String SSD_SUFFIX = "@ssd";
 
-  /**
-   * Stores the device class. A record has no fields beside its components, and a further component
-   * would break the record patterns in programs written against an earlier release. So the class
-   * takes the lowest bit of the field {@code blockBytes}, which is zero in every valid size. The
-   * generated {@code equals} and {@code hashCode} compare that field, and its accessor hides the
-   * bit.
-   */
-  private static final class SsdBit {
-    private static final int MASK = 1;
-
-    /**
-     * Bound while {@link #construct} calls the constructor, which refuses the bit in an argument.
-     */
-    private static final ScopedValue<Boolean> REQUESTED = ScopedValue.newInstance();
-
-    static Policy construct(Policy p, boolean ssd) {
-      return ScopedValue.where(REQUESTED, ssd)
-          .call(() -> new Policy(p.kind, p.k, p.m, p.cellBytes, p.blockBytes()));
-    }
-
-    static int addIfRequested(int blockBytes) {
-      return REQUESTED.orElse(false) ? blockBytes | MASK : blockBytes;
-    }
-  }
-
   private static final Pattern TEXT =
       Pattern.compile(
           "(?:(rs|xor)-(\\d{1,3})-(\\d{1,3})|mirror-(\\d{1,3}))(?:-(\\d{1,4})k(?:-(\\d{1,4})k)?)?(@ssd)?",
@@ -76,12 +50,11 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
   public Policy {
     requireValidCode(kind, k, m);
     requireValidLayout(cellBytes, blockBytes);
-    blockBytes = SsdBit.addIfRequested(blockBytes);
   }
 
-  /** With the largest blocks. */
+  /** On hard disks, with the largest blocks. */
   public Policy(Kind kind, int k, int m, int cellBytes) {
-    this(kind, k, m, cellBytes, largestBlock(cellBytes));
+    this(kind, k, m, cellBytes, largestBlock(cellBytes), false);
   }
 
   private static void requireValidCode(Kind kind, int k, int m) {
@@ -153,11 +126,11 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
       if (copies < 1) {
         throw new IllegalArgumentException("A mirror needs at least one copy, as in mirror-3");
       }
-      return new Policy(Kind.MIRROR, 1, copies - 1, cell, block).withSsd(ssd);
+      return new Policy(Kind.MIRROR, 1, copies - 1, cell, block, ssd);
     }
     Kind kind = t.group(1).equalsIgnoreCase("rs") ? Kind.RS : Kind.XOR;
     int k = Integer.parseInt(t.group(2));
-    return new Policy(kind, k, Integer.parseInt(t.group(3)), cell, block).withSsd(ssd);
+    return new Policy(kind, k, Integer.parseInt(t.group(3)), cell, block, ssd);
   }
 
   private static int kib(@Nullable String text, int defaultValue) {
@@ -187,20 +160,9 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
     return (long) k * blockBytes();
   }
 
-  /** The maximum block size. */
-  @Override
-  public int blockBytes() {
-    return blockBytes & ~SsdBit.MASK;
-  }
-
-  /** Whether the data is stored on the disks that are labelled as SSDs, and not on the others. */
-  public boolean ssd() {
-    return (blockBytes & SsdBit.MASK) != 0;
-  }
-
   /** The same code and layout in the given device class. */
-  public Policy withSsd(boolean ssd) {
-    return ssd == ssd() ? this : SsdBit.construct(this, ssd);
+  public Policy withSsd(boolean onSsds) {
+    return new Policy(kind, k, m, cellBytes, blockBytes, onSsds);
   }
 
   @Override

@@ -1,7 +1,5 @@
 package dev.ashlar.protocol;
 
-import dev.ashlar.protocol.access.RangeGrant;
-import dev.ashlar.protocol.message.RecordCodec;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
@@ -48,7 +46,7 @@ public final class TokenSigner {
   }
 
   /** A token for only the granted bytes of the chunk version that {@code t} names. */
-  public BlockToken narrow(BlockToken t, RangeGrant grant) {
+  public BlockToken narrow(BlockToken t, byte[] grant) {
     return new BlockToken(
         t.chunk(),
         t.version(),
@@ -57,14 +55,7 @@ public final class TokenSigner {
         t.group(),
         t.expiresMs(),
         keyId,
-        code(
-            t.chunk(),
-            t.version(),
-            BlockToken.READ_RANGES,
-            0,
-            t.group(),
-            t.expiresMs(),
-            RecordCodec.encode(grant)));
+        code(t.chunk(), t.version(), BlockToken.READ_RANGES, 0, t.group(), t.expiresMs(), grant));
   }
 
   /** The signed bytes that follow a token's HMAC. */

@@ -4,8 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.RecordCodec;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Random;

@@ -28,7 +28,8 @@ class PolicyTest {
   @Test
   void noBlockSizeSelectsTheSsds() {
     assertThrows(
-        IllegalArgumentException.class, () -> new Policy(Policy.Kind.RS, 2, 1, 65536, 65537));
+        IllegalArgumentException.class,
+        () -> new Policy(Policy.Kind.RS, 2, 1, 65536, 65537, false));
   }
 
   @ParameterizedTest

@@ -2,11 +2,11 @@ package dev.ashlar.host.notify;
 
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.internal.health.Bulletin;
 import dev.ashlar.protocol.internal.health.Cause;
 import dev.ashlar.protocol.internal.health.HealthReason;
 import dev.ashlar.protocol.internal.health.HealthReason.Severity;
-import dev.ashlar.protocol.internal.text.SafeText;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;

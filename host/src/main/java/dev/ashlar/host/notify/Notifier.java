@@ -1,13 +1,13 @@
 package dev.ashlar.host.notify;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.event.Event;
 import dev.ashlar.protocol.internal.health.Bulletin;
 import dev.ashlar.protocol.internal.health.Cause;
 import dev.ashlar.protocol.internal.health.HealthReason;
 import dev.ashlar.protocol.internal.notify.NotifyTarget;
-import dev.ashlar.protocol.internal.text.SafeText;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.AlertRequest.PollDeliveries;

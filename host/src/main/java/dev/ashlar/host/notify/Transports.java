@@ -3,9 +3,9 @@ package dev.ashlar.host.notify;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.ashlar.protocol.Release;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import dev.ashlar.protocol.internal.notify.NotifyTarget;
-import dev.ashlar.protocol.internal.process.Release;
 import dev.ashlar.protocol.security.PemFiles;
 import java.io.IOException;
 import java.io.InputStream;

@@ -3,8 +3,8 @@ package dev.ashlar.host.notify;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.cli.Json;
+import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.internal.health.HealthReason.Severity;
-import dev.ashlar.protocol.internal.text.SafeText;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;

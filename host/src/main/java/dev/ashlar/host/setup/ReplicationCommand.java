@@ -24,7 +24,7 @@ import dev.ashlar.host.setup.membership.Invitation;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.text.SafeText;
+import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;

@@ -2,7 +2,7 @@ package dev.ashlar.csi;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.linux.LocalFiles;
-import dev.ashlar.protocol.internal.text.SafeText;
+import dev.ashlar.protocol.SafeText;
 import io.grpc.HandlerRegistry;
 import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;

@@ -28,11 +28,12 @@ final class ErrorNumbers {
       case NAME_TOO_LONG -> Errno.ENAMETOOLONG;
       case TOO_LARGE -> Errno.EFBIG;
       case PERMISSION ->
-          ErrorReason.READ_ONLY_SNAPSHOT.isCauseOf(e) || ErrorReason.READ_ONLY_COPY.isCauseOf(e)
+          AshlarException.hasReason(e, ErrorReason.READ_ONLY_SNAPSHOT)
+                  || AshlarException.hasReason(e, ErrorReason.READ_ONLY_COPY)
               ? Errno.EROFS
-              : ErrorReason.NEEDS_COPY.isCauseOf(e) ? Errno.EXDEV : Errno.EACCES;
+              : AshlarException.hasReason(e, ErrorReason.NEEDS_COPY) ? Errno.EXDEV : Errno.EACCES;
       case NO_SPACE ->
-          ErrorReason.CROSSES_QUOTAS.isCauseOf(e)
+          AshlarException.hasReason(e, ErrorReason.CROSSES_QUOTAS)
               ? Errno.EXDEV
               : DirectoryQuotas.isExceeded(e) ? Errno.EDQUOT : Errno.ENOSPC;
       case CONFLICT -> Errno.EBUSY;

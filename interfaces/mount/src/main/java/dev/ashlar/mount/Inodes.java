@@ -7,7 +7,6 @@ import dev.ashlar.mount.MovedDirectories.Entry;
 import dev.ashlar.mount.fuse.FuseFileSystem;
 import dev.ashlar.mount.fuse.NodeInfo;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import java.time.Duration;
 
@@ -79,11 +78,11 @@ record Inodes(
             a.inode(),
             a.size(),
             Math.ceilDiv(posix.allocatedBytes(a), SECTOR),
-            NodeType.statMode(a),
+            a.statMode(),
             a.links(),
             a.uid(),
             a.gid(),
-            (int) NodeType.rdev(a),
+            (int) a.rdev(),
             FileStat.Time.ofNanos(a.accessedNs()),
             FileStat.Time.ofNanos(a.modifiedNs()),
             FileStat.Time.ofNanos(a.changedNs()));

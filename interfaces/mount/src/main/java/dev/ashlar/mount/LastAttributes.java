@@ -29,7 +29,7 @@ final class LastAttributes {
   volatile @Nullable Attr root;
 
   synchronized void put(Attr attr) {
-    SequencedMap<Long, Attr> table = NodeType.of(attr).isSpecial() ? special : ordinary;
+    SequencedMap<Long, Attr> table = attr.nodeType().isSpecial() ? special : ordinary;
     table.putLast(attr.inode(), attr);
     openDirectories.computeIfPresent(attr.inode(), (_, open) -> new Open(attr, open.count));
   }
@@ -48,7 +48,7 @@ final class LastAttributes {
 
   synchronized boolean isRegularFile(long inode) {
     Attr last = ordinary.get(inode);
-    return last != null && NodeType.of(last) == NodeType.FILE;
+    return last != null && last.nodeType() == NodeType.FILE;
   }
 
   /** The attributes of an inode that no longer exists. Fails with ESTALE if they are forgotten. */

@@ -144,7 +144,7 @@ record MountAttributes(
   /** Changes a removed inode. For a regular file, ESTALE makes the kernel repeat the lookup. */
   private Attr setRemoved(Command.SetAttr change) {
     Attr last = inodes.last().ofRemoved(change.inode());
-    if (NodeType.of(last) == NodeType.FILE) {
+    if (last.nodeType() == NodeType.FILE) {
       throw new Errno(Errno.ESTALE, "removed file");
     }
     return Attrs.set(last, change, RealWorld.INSTANCE.wallNs());

@@ -5,7 +5,7 @@ import dev.ashlar.linux.Errno;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.bounded.BoundedMap;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import java.util.SequencedMap;
 import org.slf4j.Logger;

@@ -74,7 +74,7 @@ final class RetriedCalls {
     try {
       if (attr.type() == FileType.SYMLINK) {
         remember(targets, attr.inode(), posix.readlink(attr.inode()));
-      } else if (NodeType.of(attr) == NodeType.FILE) {
+      } else if (attr.nodeType() == NodeType.FILE) {
         OpenFile file = posix.open(attr.inode(), OpenMode.READ);
         try {
           remember(files, attr.inode(), true);

@@ -14,7 +14,7 @@ import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecoveryReply;
@@ -273,7 +273,7 @@ public final class Archive implements AutoCloseable {
 
   /** Delays the reply to a lock or to the removal of a key; see {@link #flush}. */
   public CompletableFuture<Message> beforeReply(Command command, Message reply) {
-    return ArchivedEntries.mustPrecedeReply(command) && !(reply instanceof Failure)
+    return ArchivedEntries.mustPrecedeReply(command) && !(reply instanceof ErrorReply)
         ? flush(BARRIER_WAIT, this::isWaking).thenApply(_ -> reply)
         : CompletableFuture.completedFuture(reply);
   }

@@ -1,10 +1,10 @@
 package dev.ashlar.master.health;
 
 import dev.ashlar.protocol.internal.health.HealthCode;
-import dev.ashlar.protocol.internal.process.PortCheck;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MonitorReply.Link;
 import dev.ashlar.protocol.message.MonitorReply.Links;
+import dev.ashlar.protocol.rpc.PortCheck;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;

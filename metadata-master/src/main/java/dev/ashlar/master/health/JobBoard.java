@@ -1,12 +1,12 @@
 package dev.ashlar.master.health;
 
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.health.HealthReason;
 import dev.ashlar.protocol.internal.job.Job;
 import dev.ashlar.protocol.internal.job.JobRunner;
-import dev.ashlar.protocol.internal.text.SafeText;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;

@@ -1,8 +1,8 @@
 package dev.ashlar.master.health;
 
 import dev.ashlar.protocol.internal.health.HealthCode;
-import dev.ashlar.protocol.internal.process.PortCheck;
 import dev.ashlar.protocol.message.Probe;
+import dev.ashlar.protocol.rpc.PortCheck;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

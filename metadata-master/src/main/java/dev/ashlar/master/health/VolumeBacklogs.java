@@ -1,7 +1,7 @@
 package dev.ashlar.master.health;
 
+import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.internal.health.HealthCode;
-import dev.ashlar.protocol.internal.text.SafeText;
 import dev.ashlar.protocol.message.MonitorRequest.VolumeBacklog;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -14,10 +14,10 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedRequest;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -223,9 +223,11 @@ public final class JournalGate {
   public CompletableFuture<Message> after(Command command, Message reply) {
     return switch (Declarations.footprint(command).journals()) {
       case JournalWait.DeletedFiles _ -> afterFolds(Journals::orphans, reply);
-      case JournalWait.Tree tree when reply instanceof Failure e && e.code() == ErrorCode.RETRY ->
+      case JournalWait.Tree tree
+          when reply instanceof ErrorReply e && e.code() == ErrorCode.RETRY ->
           afterFolds(t -> SnapshotFence.obstacles(t, tree.directory()).journals(), reply);
-      case JournalWait.Files files when reply instanceof Failure e && e.code() == ErrorCode.RETRY ->
+      case JournalWait.Files files
+          when reply instanceof ErrorReply e && e.code() == ErrorCode.RETRY ->
           afterFolds(t -> openJournals(t, files.inodes()), reply);
       case JournalWait.None _,
           JournalWait.File _,

@@ -9,7 +9,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.process.Release;
+import dev.ashlar.protocol.Release;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;

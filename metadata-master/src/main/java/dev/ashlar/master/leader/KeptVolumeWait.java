@@ -4,7 +4,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.protocol.access.KeptVolumeNames;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import java.time.Duration;
 import java.util.Arrays;

@@ -4,8 +4,8 @@ import dev.ashlar.master.state.AccessCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.message.ErrorReply;
-import dev.ashlar.protocol.message.Tag;
 import java.util.Optional;
 
 /**

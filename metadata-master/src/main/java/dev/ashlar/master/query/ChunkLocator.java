@@ -187,7 +187,7 @@ public final class ChunkLocator {
         p.index(),
         p.chunk(),
         p.version(),
-        p.base(),
+        p.lostBlocks(),
         p.storedLength(),
         p.validLength(),
         p.group(),

@@ -76,8 +76,8 @@ final class FrozenNarrowChunks {
                 narrow.k(),
                 narrow.m(),
                 narrow.cellBytes(),
-                narrow.blockBytes() + narrow.cellBytes())
-            .withSsd(narrow.ssd())
+                narrow.blockBytes() + narrow.cellBytes(),
+                narrow.ssd())
             .toString();
   }
 }

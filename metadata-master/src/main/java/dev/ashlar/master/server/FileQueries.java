@@ -68,8 +68,7 @@ record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted
       if (error.code() != ErrorCode.NOT_FOUND) {
         throw new CompletionException(error);
       }
-      return complete(
-          wrapper, null, new ErrorReply(error.code(), String.valueOf(error.getMessage())));
+      return complete(wrapper, null, ErrorReply.of(error));
     });
   }
 

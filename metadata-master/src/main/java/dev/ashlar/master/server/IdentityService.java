@@ -5,7 +5,7 @@ import dev.ashlar.master.state.Roster;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.internal.process.Release;
+import dev.ashlar.protocol.Release;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MasterReply.KnownMaster;
 import dev.ashlar.protocol.message.MasterRequest.Introduce;

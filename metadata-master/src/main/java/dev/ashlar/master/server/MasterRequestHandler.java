@@ -22,10 +22,10 @@ import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedRequest;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -37,7 +37,6 @@ import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.StaleRequest;
-import dev.ashlar.protocol.message.TypedError;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -452,7 +451,7 @@ final class MasterRequestHandler implements RpcHandler {
               }
               if (failure != null) {
                 fail(r, asUnknownOutcome(Metadata.toClientError(failure)));
-              } else if (reply instanceof Failure e) {
+              } else if (reply instanceof ErrorReply e) {
                 r.fail(e.exception());
               } else {
                 finish(r, () -> ChunkLocator.completeReply(reply, leader.view(), leader.tokens()));
@@ -580,7 +579,7 @@ final class MasterRequestHandler implements RpcHandler {
     if (e.code() == ErrorCode.NOT_LEADER && node != null) {
       notLeader(r, node);
     } else {
-      audit.logDenials(r, TypedError.of(e));
+      audit.logDenials(r, ErrorReply.of(e));
       r.fail(e);
     }
   }

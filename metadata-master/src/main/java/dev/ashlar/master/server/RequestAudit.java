@@ -8,15 +8,15 @@ import dev.ashlar.master.state.table.ReplicaRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.access.AuditLog;
 import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.access.RoutineActions;
 import dev.ashlar.protocol.internal.event.Event;
-import dev.ashlar.protocol.internal.text.SafeText;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -157,7 +157,7 @@ final class RequestAudit {
 
   /** Logs the denials in a reply. Those by a lock also enter the history. */
   void logDenials(RpcRequest r, @Nullable Message reply) {
-    if (reply instanceof Failure e && e.code() == ErrorCode.PERMISSION) {
+    if (reply instanceof ErrorReply e && e.code() == ErrorCode.PERMISSION) {
       if (r.identity() == null && forKey(r) == null) {
         return;
       }

@@ -1,11 +1,11 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.SecurityReply;
-import dev.ashlar.protocol.message.Tag;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -1,9 +1,9 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.internal.event.Event;
 import dev.ashlar.protocol.internal.health.Acknowledgement;
 import dev.ashlar.protocol.internal.notify.NotifyTarget;
-import dev.ashlar.protocol.message.Tag;
 import java.util.List;
 
 /** The leader's commands on the {@link AlertTables}. */

@@ -1,7 +1,7 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.message.RecoveryRequest;
-import dev.ashlar.protocol.message.Tag;
 
 /**
  * The leader's commands on metadata backups, which are named by the random id that their reader

@@ -4,10 +4,10 @@ import dev.ashlar.master.state.extent.Reclamation;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.MaxLock;
 import dev.ashlar.master.state.table.ProtectionRow;
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
-import dev.ashlar.protocol.message.Tag;
 import java.util.List;
 
 /** The leader's commands on the feature level and on extent maps. */

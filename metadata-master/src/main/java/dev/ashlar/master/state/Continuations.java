@@ -16,9 +16,7 @@ import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.message.ErrorReply;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.TypedError;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -29,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  * ContentLogCommand.Continue} until none is left, and only then does the client get its reply.
  */
 public final class Continuations {
-  public static final Failure UNFINISHED =
-      new TypedError(ErrorCode.RETRY, ErrorReply.IN_PROGRESS, ErrorReason.IN_PROGRESS, "");
+  public static final ErrorReply UNFINISHED =
+      new ErrorReply(ErrorCode.RETRY, ErrorReply.IN_PROGRESS, ErrorReason.IN_PROGRESS, "");
 
   private Continuations() {}
 

@@ -2,7 +2,7 @@ package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.table.DiskErrorRow;
 import dev.ashlar.master.state.table.SmartAcceptanceRow;
-import dev.ashlar.protocol.message.Tag;
+import dev.ashlar.protocol.codec.Tag;
 import java.util.List;
 
 /** The leader's commands on the errors and the acknowledged SMART warnings of disks. */

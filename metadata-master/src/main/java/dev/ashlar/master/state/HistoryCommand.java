@@ -1,6 +1,6 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.protocol.message.Tag;
+import dev.ashlar.protocol.codec.Tag;
 
 /** The leader's commands that make a metadata rollback detectable, and recover from one. */
 public sealed interface HistoryCommand extends LogCommand.History {

@@ -1,8 +1,8 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
-import dev.ashlar.protocol.message.Tag;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;

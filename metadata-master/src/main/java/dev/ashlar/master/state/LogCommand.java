@@ -6,11 +6,11 @@ import dev.ashlar.master.state.table.DiskLedgerRow;
 import dev.ashlar.master.state.table.DiskSite;
 import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.internal.capacity.HistoryPoint;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
-import dev.ashlar.protocol.message.Tag;
 import java.util.List;
 
 /**

@@ -1,6 +1,6 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.protocol.message.Tag;
+import dev.ashlar.protocol.codec.Tag;
 
 /** The leader's commands on client leases. */
 public sealed interface PosixLogCommand extends LogCommand.Posix {

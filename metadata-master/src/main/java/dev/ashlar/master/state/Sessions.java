@@ -21,7 +21,6 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -74,7 +73,7 @@ final class Sessions {
                 ? execute(changes, c)
                 : new ErrorReply(ErrorCode.NO_SPACE, c.noSpace()),
         (changes, reply) -> {
-          if (!(reply instanceof Failure e && e.code() == ErrorCode.RETRY)) {
+          if (!(reply instanceof ErrorReply e && e.code() == ErrorCode.RETRY)) {
             remember(changes, c, session, reply);
             if (session == null && caller != null) {
               changes.put(Table.SESSION_OWNERS.key(c.client()), caller);

@@ -166,16 +166,16 @@ final class BucketFixture {
 
   /** Stores an object as a gateway does. Returns its inode. */
   long put(CommitFiles.Xattr... xattrs) throws AshlarException {
-    return commit(bucket, KEY, CommitFiles.Name.IMPLICIT, xattrs);
+    return commit(bucket, KEY, true, xattrs);
   }
 
   /** Replaces a file as a mount or a file command does. Returns its inode. */
   long replaceFile(long directory, String name, CommitFiles.Xattr... xattrs)
       throws AshlarException {
-    return commit(directory, name, 0, xattrs);
+    return commit(directory, name, false, xattrs);
   }
 
-  private long commit(long directory, String name, int flags, CommitFiles.Xattr... xattrs)
+  private long commit(long directory, String name, boolean isObject, CommitFiles.Xattr... xattrs)
       throws AshlarException {
     nowMs++;
     var file =
@@ -188,7 +188,8 @@ final class BucketFixture {
             new CommitFiles.Name(
                 directory,
                 List.of(),
-                0755 | flags,
+                0755,
+                isObject,
                 name,
                 CommitFiles.Condition.ANY,
                 List.of(xattrs)));

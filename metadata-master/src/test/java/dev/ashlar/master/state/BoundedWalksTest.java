@@ -24,6 +24,7 @@ import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
@@ -35,7 +36,6 @@ import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.protocol.message.TypedError;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -185,7 +185,7 @@ final class BoundedWalksTest {
       Attr file = reply.outcomes().get(i).attr();
       assertArrayEquals(new long[] {units[i % 16]}, x.read(file.inode(), file.version(), 1, 1));
     }
-    assertEquals(ErrorReason.QUOTA_EXCEEDED, ((TypedError) reply.refusal(MANY - 1)).reason());
+    assertEquals(ErrorReason.QUOTA_EXCEEDED, ((ErrorReply) reply.refusal(MANY - 1)).reason());
     assertEquals(MANY - 1, w.rows(Table.CHANGE_LOG.key()));
     assertEquals(2 * MANY - 1, usedInodes());
   }

@@ -9,10 +9,10 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.internal.errors.Invariant;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.RecordCodec;
 import org.junit.jupiter.api.Test;
 
 final class ChunkInvariantTest {

@@ -16,10 +16,10 @@ import dev.ashlar.protocol.message.CommitFiles.File;
 import dev.ashlar.protocol.message.CommitFiles.Leased;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.CommitFiles.Xattr;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
 import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import java.nio.charset.StandardCharsets;
@@ -90,7 +90,7 @@ final class CommitFilesTest {
   }
 
   private static Object outcome(Message reply, int index) {
-    if (reply instanceof Failure refusal) {
+    if (reply instanceof ErrorReply refusal) {
       return refusal.code();
     }
     MasterReply.PackedOutcome outcome = ((FilesCommitted) reply).outcomes().get(index);

@@ -10,7 +10,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
-import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
@@ -111,7 +111,7 @@ final class ContentActions {
     for (int i = 0;
         p.validLength() >= HistoryRun.POLICY.stripeBytes() && i < p.blocks().size();
         i++) {
-      run.disks.shares(p.chunk(), p.version(), p.base(), i, p.blocks().get(i).disk());
+      run.disks.shares(p.chunk(), p.version(), StateFixture.base(p), i, p.blocks().get(i).disk());
     }
   }
 
@@ -176,7 +176,7 @@ final class ContentActions {
     ErrorCode code = commitCode(inode, epoch, client, name, release);
     Message reply =
         run.client(client, new Command.Commit(inode, epoch, chunks, size, 8, name, release));
-    if (reply instanceof Failure e && e.code() == ErrorCode.CONFLICT && !lengths.isEmpty()) {
+    if (reply instanceof ErrorReply e && e.code() == ErrorCode.CONFLICT && !lengths.isEmpty()) {
       return reply; // too few blocks after replacements; DiskRecord checks this
     }
     run.expect(code, reply);

@@ -21,19 +21,19 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
-import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.RecordCodec;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
@@ -49,7 +49,7 @@ class DeviceClassTest {
   private final long[] ssds = Stream.of("h1", "h2", "h3").mapToLong(cluster::addSsd).toArray();
 
   private static ErrorCode refusal(Message reply) {
-    return ((Failure) reply).code();
+    return ((ErrorReply) reply).code();
   }
 
   private Placement onSsds(ClusterView view) {

@@ -390,9 +390,9 @@ final class ExtentCommandsTest {
     StateFixture.attr(w.commit(file, 8 * UNIT, false, x.seal(next, units)));
     assertArrayEquals(Arrays.copyOf(units, 4), x.read(inode, 1, 4, 10));
     assertArrayEquals(units, x.read(inode, 2, 8, 10));
-    assertEquals(2, w.allocate(file, 0, 1, false, 1).getFirst().base());
+    assertEquals(2, StateFixture.base(w.allocate(file, 0, 1, false, 1).getFirst()));
     cloneOfFile();
-    assertEquals(0, w.allocate(file, 0, 1, false, 1).getFirst().base());
+    assertEquals(0, StateFixture.base(w.allocate(file, 0, 1, false, 1).getFirst()));
   }
 
   /**

@@ -14,10 +14,10 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Precondition;
 import dev.ashlar.protocol.message.TreeCommand;
-import dev.ashlar.protocol.message.TypedError;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.nio.file.Path;
 import java.util.List;
@@ -34,7 +34,7 @@ class GuardedChangeTest {
   }
 
   private void assertStopped(Precondition condition) {
-    TypedError error = assertInstanceOf(TypedError.class, w.ask(unlinkIf(condition)));
+    ErrorReply error = assertInstanceOf(ErrorReply.class, w.ask(unlinkIf(condition)));
     assertEquals(ErrorReason.TARGET_CHANGED, error.reason());
     assertNotNull(w.tables(t -> t.entry(dir, "vm")));
   }

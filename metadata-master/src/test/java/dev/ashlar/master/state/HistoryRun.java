@@ -9,7 +9,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import java.util.ArrayList;
@@ -87,7 +87,7 @@ final class HistoryRun {
     }
     ClientCommand c = unacked.get(random.nextInt(unacked.size()));
     Message first = Objects.requireNonNull(replies.get(c));
-    if (first instanceof Failure e && e.code() == ErrorCode.RETRY) {
+    if (first instanceof ErrorReply e && e.code() == ErrorCode.RETRY) {
       return e;
     }
     String before = StateDump.dump(one);
@@ -99,7 +99,7 @@ final class HistoryRun {
   }
 
   void expect(@Nullable ErrorCode code, Message reply) {
-    assertEquals(code, reply instanceof Failure e ? e.code() : null, reply::toString);
+    assertEquals(code, reply instanceof ErrorReply e ? e.code() : null, reply::toString);
   }
 
   long anyInode() {

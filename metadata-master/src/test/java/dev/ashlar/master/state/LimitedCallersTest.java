@@ -6,7 +6,7 @@ import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.testing.RandomRecords;
@@ -62,7 +62,7 @@ class LimitedCallersTest {
         continue;
       }
       for (int i = 0; i < SAMPLES; i++) {
-        if (w.client(client, (Command) random.record(type)) instanceof Failure failure
+        if (w.client(client, (Command) random.record(type)) instanceof ErrorReply failure
             && failure.detail().contains("this needs credentials without a uid, path or volume")) {
           refused.add(type.getSimpleName());
         }

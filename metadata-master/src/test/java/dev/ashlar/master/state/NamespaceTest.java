@@ -15,7 +15,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -113,7 +113,7 @@ final class NamespaceTest {
     refused(ErrorCode.NAME_TOO_LONG, w.ask(new Command.Mkdir(ROOT, "ü".repeat(128), 0755, 0, 0)));
     refused(ErrorCode.NOT_FOUND, w.ask(new Command.Mkdir(999, "a", 0755, 0, 0)));
     long f = w.touch(ROOT, "f");
-    Failure reply = (Failure) w.ask(new Command.Mkdir(f, "a", 0755, 0, 0));
+    ErrorReply reply = (ErrorReply) w.ask(new Command.Mkdir(f, "a", 0755, 0, 0));
     StateFixture.refused(ErrorCode.NOT_DIRECTORY, reply);
     assertEquals("/f: not a directory", reply.detail());
   }

@@ -11,7 +11,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Condition;
-import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -39,7 +39,8 @@ class ObjectCommandsTest {
         new CommitFiles.Name(
             bucket,
             List.of(path).subList(0, path.length - 1),
-            0755 | CommitFiles.Name.IMPLICIT,
+            0755,
+            true,
             path[path.length - 1],
             Condition.ANY,
             List.of(new CommitFiles.Xattr(ObjectCommand.DIGEST, new byte[1])));
@@ -85,8 +86,8 @@ class ObjectCommandsTest {
   void level4RefusalReplaysAndIsNotTakenForAMissingObject() {
     start(4);
     long object = putDirectory("a", "k");
-    assertFalse(((Failure) remove("a/k/")).exception().isMissing(bucket));
+    assertFalse(((ErrorReply) remove("a/k/")).exception().isMissing(bucket));
     assertTrue(w.exists(object));
-    assertTrue(((Failure) remove("a/other")).exception().isMissing(bucket));
+    assertTrue(((ErrorReply) remove("a/other")).exception().isMissing(bucket));
   }
 }

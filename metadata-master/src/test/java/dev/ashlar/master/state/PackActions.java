@@ -8,7 +8,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
-import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
@@ -81,7 +81,7 @@ final class PackActions {
                 moves,
                 run.random.nextBoolean(),
                 content.groups(1)));
-    if (reply instanceof Failure e && e.code() == ErrorCode.CONFLICT) {
+    if (reply instanceof ErrorReply e && e.code() == ErrorCode.CONFLICT) {
       return reply; // too few blocks after replacements; DiskRecord checks this
     }
     run.expect(code, reply);

@@ -23,12 +23,12 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Name;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
 import dev.ashlar.protocol.message.ExtentCommand.Reservation;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectCommand;
@@ -36,7 +36,6 @@ import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixCommand.Hold;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.TreeCommand;
-import dev.ashlar.protocol.message.TypedError;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.util.HexFormat;
 import java.util.List;
@@ -71,11 +70,11 @@ class PendingUsageTest {
   }
 
   private static void accepted(Message reply) {
-    assertFalse(reply instanceof Failure, reply::toString);
+    assertFalse(reply instanceof ErrorReply, reply::toString);
   }
 
   private static void exceeds(String detail, Message reply) {
-    TypedError error = assertInstanceOf(TypedError.class, reply);
+    ErrorReply error = assertInstanceOf(ErrorReply.class, reply);
     assertEquals(ErrorReason.QUOTA_EXCEEDED, error.reason());
     assertTrue(error.exception().getMessage().contains(detail), error::toString);
   }
@@ -319,7 +318,7 @@ class PendingUsageTest {
     done(w.ask(new Command.Rename(Attr.ROOT, "a", q, "a", true, false)));
     assertEquals(
         ErrorReason.CROSSES_QUOTAS,
-        ((TypedError) w.ask(new Command.HardLink(a, limited("other", 4), "a"))).reason());
+        ((ErrorReply) w.ask(new Command.HardLink(a, limited("other", 4), "a"))).reason());
     done(w.ask(new Command.Unlink(sub, "3")));
     done(w.ask(new Command.Unlink(q, "a")));
     assertUsed(0, q);

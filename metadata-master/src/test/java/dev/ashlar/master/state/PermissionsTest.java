@@ -29,7 +29,6 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -199,7 +198,7 @@ class PermissionsTest {
                 ? ExtentWorld.commit(stage(caller), 0, List.of(), List.of(), name)
                 : new CommitFiles(
                     0, 0, 0, List.of(), List.of(empty), ExtentCommand.Allocation.NONE));
-    return reply instanceof Failure refusal
+    return reply instanceof ErrorReply refusal
         ? new MasterReply.PackedOutcome(null, new ErrorReply(refusal.code(), refusal.detail()))
         : ((ExtentReply.FilesCommitted) reply).outcomes().getFirst();
   }
@@ -421,7 +420,7 @@ class PermissionsTest {
   }
 
   private boolean may(Caller caller, long inode, int rights) {
-    return !(query(caller, new SecurityRequest.CheckAccess(inode, rights)) instanceof Failure);
+    return !(query(caller, new SecurityRequest.CheckAccess(inode, rights)) instanceof ErrorReply);
   }
 
   @Test
@@ -515,7 +514,7 @@ class PermissionsTest {
 
   private Message ok(Caller caller, Command command) {
     Message reply = send(caller, command);
-    assertFalse(reply instanceof Failure, reply::toString);
+    assertFalse(reply instanceof ErrorReply, reply::toString);
     return reply;
   }
 

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
-import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.Message;
 import org.jspecify.annotations.Nullable;
 
@@ -43,10 +43,10 @@ final class RandomHistory {
         run.random.nextInt(100) < 20
             ? leader.cluster()
             : run.random.nextInt(100) < 3 ? run.again() : operation();
-    if (reply instanceof Failure && !before.isEmpty()) {
+    if (reply instanceof ErrorReply && !before.isEmpty()) {
       assertEquals(before, StateDump.effects(run.one), "a refused command changed something");
     }
-    done += reply instanceof Failure ? 0 : 1;
+    done += reply instanceof ErrorReply ? 0 : 1;
     run.model.dropEmptyPacks();
     run.one.reclaim();
     run.two.reclaim();

@@ -6,14 +6,13 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.codec.RecordCodec;
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.RecordCodec;
-import dev.ashlar.protocol.message.Tag;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -98,7 +97,7 @@ public final class RecordedLog {
     return switch (reply) {
       case ExtentReply.FilesCommitted files ->
           new FilesCommitted(files.outcomes(), files.usage(), files.next());
-      case Failure e -> new ErrorReply(e.code(), "");
+      case ErrorReply e -> new ErrorReply(e.code(), "");
       case MasterReply.Packed p ->
           new MasterReply.Packed(
               p.outcomes().stream()

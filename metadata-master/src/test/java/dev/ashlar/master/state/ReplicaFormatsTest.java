@@ -4,10 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertAll;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.master.state.table.ReplicaRow;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.ExtentCommand;
-import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeCommand;

@@ -15,11 +15,12 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectCommand;
@@ -28,7 +29,6 @@ import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.protocol.message.TypedError;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
@@ -80,7 +80,7 @@ final class ReplicaRolesTest {
   }
 
   private static void assertReadOnly(Message reply) {
-    assertEquals(ErrorReason.READ_ONLY_COPY, assertInstanceOf(TypedError.class, reply).reason());
+    assertEquals(ErrorReason.READ_ONLY_COPY, assertInstanceOf(ErrorReply.class, reply).reason());
   }
 
   private Command.SetXattr touch(long inode) {

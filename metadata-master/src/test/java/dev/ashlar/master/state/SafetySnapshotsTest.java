@@ -19,15 +19,15 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
-import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -81,7 +81,8 @@ class SafetySnapshotsTest {
     long replaced = take(w.mkdir(home, "target"), "s");
     var _ = w.mkdir(home, "source");
     assertFalse(
-        w.ask(new Command.Rename(home, "source", home, "target", false, false)) instanceof Failure);
+        w.ask(new Command.Rename(home, "source", home, "target", false, false))
+            instanceof ErrorReply);
     w.settle();
     assertFalse(exists(removed) || exists(replaced));
     assertEquals(

@@ -18,14 +18,14 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectCommand;
@@ -101,7 +101,7 @@ class SnapshotLocksTest {
   }
 
   private static String refusedAs(ErrorReason reason, Message reply) {
-    AshlarException e = assertInstanceOf(Failure.class, reply).exception();
+    AshlarException e = assertInstanceOf(ErrorReply.class, reply).exception();
     assertEquals(reason, e.reason(), e.getMessage());
     return e.getMessage();
   }
@@ -109,7 +109,7 @@ class SnapshotLocksTest {
   private void assertAllRefused(ErrorReason reason, Command... commands) {
     for (Command command : commands) {
       Message reply = w.ask(command);
-      assertInstanceOf(Failure.class, reply, command::toString);
+      assertInstanceOf(ErrorReply.class, reply, command::toString);
       refusedAs(reason, reply);
     }
   }
@@ -292,7 +292,7 @@ class SnapshotLocksTest {
   void locksAndHoldsAreBounded() {
     for (int i = 0; i <= 16; i++) {
       Message reply = w.ask(new HoldSnapshot(home, "s", "job" + i, ""));
-      assertEquals(i == 16, reply instanceof Failure);
+      assertEquals(i == 16, reply instanceof ErrorReply);
     }
     refused(ErrorCode.INVALID, w.ask(new HoldSnapshot(volumes, "db@s", "two words", "")));
     refused(ErrorCode.TOO_LARGE, w.ask(new HoldSnapshot(volumes, "db@s", "job", "x".repeat(513))));

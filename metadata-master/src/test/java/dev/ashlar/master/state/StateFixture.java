@@ -30,11 +30,11 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -196,7 +196,7 @@ final class StateFixture implements AutoCloseable {
   static void refused(ErrorCode code, Message reply) {
     assertEquals(
         code,
-        assertInstanceOf(Failure.class, reply, () -> "expected " + code + " but got " + reply)
+        assertInstanceOf(ErrorReply.class, reply, () -> "expected " + code + " but got " + reply)
             .code());
   }
 
@@ -379,5 +379,10 @@ final class StateFixture implements AutoCloseable {
   @Override
   public void close() {
     store.close();
+  }
+
+  /** The version that an allocation of level 1 extends, whose place another field has taken. */
+  static long base(ChunkPlace allocated) {
+    return allocated.lostBlocks();
   }
 }

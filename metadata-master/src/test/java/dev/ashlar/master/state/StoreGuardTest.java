@@ -19,9 +19,9 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.MasterReply.Opened;
@@ -78,14 +78,15 @@ class StoreGuardTest {
     for (Command command : commands) {
       Message reply = w.client(client, command);
       assertTrue(
-          reply instanceof Failure e && e.code() == ErrorCode.PERMISSION, command + ": " + reply);
+          reply instanceof ErrorReply e && e.code() == ErrorCode.PERMISSION,
+          command + ": " + reply);
     }
   }
 
   private void allowed(long client, Command... commands) {
     for (Command command : commands) {
       Message reply = w.client(client, command);
-      assertFalse(reply instanceof Failure, command + ": " + reply);
+      assertFalse(reply instanceof ErrorReply, command + ": " + reply);
     }
   }
 
@@ -296,7 +297,7 @@ class StoreGuardTest {
     String own = "vm2@.data-1-1";
     allowed(MASTER, link(data, own), link(data, "other@.data-1-1"));
     refused(ErrorCode.NOT_FOUND, w.client(GUEST, unlinking(own, "vm2@.data-1-2")));
-    assertTrue(w.client(GUEST, unlinking(own, "other@.data-1-1")) instanceof Failure);
+    assertTrue(w.client(GUEST, unlinking(own, "other@.data-1-1")) instanceof ErrorReply);
     v.lock("vm@s");
     denied(GUEST, unlinking(own, DATA));
     denied(ADMIN, unlinking(own, DATA));

@@ -32,9 +32,9 @@ import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
@@ -94,7 +94,7 @@ class VersionedFilesTest {
   }
 
   private static void refusedFor(ErrorReason reason, Message reply) {
-    assertEquals(reason, assertInstanceOf(Failure.class, reply).exception().reason());
+    assertEquals(reason, assertInstanceOf(ErrorReply.class, reply).exception().reason());
   }
 
   /** Stores a sparse file as 'ashlar put' does. */
@@ -181,12 +181,7 @@ class VersionedFilesTest {
             ByteBuffer.allocate(Long.BYTES).putLong(upload).array());
     var name =
         new CommitFiles.Name(
-            bucket,
-            List.of(),
-            0755 | CommitFiles.Name.IMPLICIT,
-            "uploaded",
-            CommitFiles.Condition.ANY,
-            List.of(ends));
+            bucket, List.of(), 0755, true, "uploaded", CommitFiles.Condition.ANY, List.of(ends));
     assertInstanceOf(ExtentReply.FilesCommitted.class, commit(name));
     refused(ErrorCode.NOT_FOUND, commit(name));
   }
@@ -229,7 +224,7 @@ class VersionedFilesTest {
     assertTrue(isLocked(file));
     refusedFor(ErrorReason.OBJECT_LOCKED, w.ask(new Command.Unlink(bucket, "k")));
     String refusal =
-        assertInstanceOf(Failure.class, rename(bucket, "k", bucket, "final"))
+        assertInstanceOf(ErrorReply.class, rename(bucket, "k", bucket, "final"))
             .exception()
             .getMessage();
     assertTrue(refusal.contains("'ashlar sync'"), refusal);

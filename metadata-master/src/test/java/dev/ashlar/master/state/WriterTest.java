@@ -156,7 +156,7 @@ final class WriterTest {
     int rewrites = 0;
     for (int i = 0; i < 40; i++) {
       ChunkPlace p = w.allocate(o, 0, 1, false, 1).getFirst();
-      rewrites += i > 0 && p.base() == 0 ? 1 : 0;
+      rewrites += i > 0 && StateFixture.base(p) == 0 ? 1 : 0;
       attr(w.commit(o, length + i, false, w.sealed(p, length + i, i == 5 ? 2 : 0)));
     }
     assertEquals(1, rewrites);
@@ -178,11 +178,11 @@ final class WriterTest {
   void appendsBuildOnTheLastVersion() {
     MasterReply.Opened o = w.create(ROOT, "f");
     ChunkPlace first = w.allocate(o, 0, 1, false, 1).get(0);
-    assertEquals(0, first.base());
+    assertEquals(0, StateFixture.base(first));
     attr(w.commit(o, 100, false, w.sealed(first, 100, 0)));
     ChunkPlace second = w.allocate(o, 0, 1, false, 1).get(0);
     assertEquals(first.chunk(), second.chunk());
-    assertEquals(1, second.base());
+    assertEquals(1, StateFixture.base(second));
     assertEquals(2, second.version());
     assertEquals(100, second.storedLength());
     assertEquals(100, second.validLength());
@@ -195,7 +195,7 @@ final class WriterTest {
         deletions());
     ChunkPlace fresh = w.allocate(o, 0, 1, true, 1).get(0);
     assertNotEquals(first.chunk(), fresh.chunk());
-    assertEquals(0, fresh.base());
+    assertEquals(0, StateFixture.base(fresh));
     attr(w.commit(o, 300, true, w.sealed(fresh, 300, 0)));
     assertEquals(3, deletions().size());
   }
@@ -210,7 +210,7 @@ final class WriterTest {
     attr(w.commit(o, length, false, w.sealed(first, length, 0)));
     report(first, 1, false);
     ChunkPlace second = w.allocate(o, 0, 1, false, 1).get(0);
-    assertEquals(1, second.base());
+    assertEquals(1, StateFixture.base(second));
     report(first, 1, true); // too late: its bytes may be shared already
     attr(w.commit(o, length + 1, false, w.sealed(second, length + 1, 0)));
     assertEquals(0b00010, w.chunk(f, 0).missing(), "damaged when it was handed out");
@@ -243,7 +243,7 @@ final class WriterTest {
         new Command.Allocate(o.attr().inode(), o.epoch(), 0, 1, false, new long[0], new long[] {1});
     ChunkPlace rewrites = allocated(w.ask(again)).get(0);
     assertNotEquals(first.chunk(), rewrites.chunk());
-    assertEquals(0, rewrites.base());
+    assertEquals(0, StateFixture.base(rewrites));
     attr(w.commit(o, chunk, false, w.sealed(rewrites, chunk, 0)));
     assertEquals(0, w.chunk(o.attr().inode(), 0).missing());
   }

@@ -3,10 +3,10 @@ package dev.ashlar.replication.directory;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
-import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.RecordCodec;
 import java.util.List;
 import java.util.stream.Stream;
 

@@ -3,8 +3,8 @@ package dev.ashlar.replication.directory;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.replication.job.JobNote;
 import java.time.Duration;
 import java.util.HexFormat;

@@ -15,13 +15,13 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.Messages;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
@@ -142,12 +142,13 @@ class HostileWireTest {
 
   /** Sends the request intact, then mutated. */
   private void sendIntactAndMutated(Stranger connection, Message request) throws IOException {
-    byte[] header = RecordCodec.encodeMessage(request);
+    byte[] header = Messages.encode(request);
     byte[] payload = new byte[random.nextInt(3) * 100];
     for (byte[] each : List.of(header, fuzz.changed(header))) {
       String sent = request + " as " + HexFormat.of().formatHex(each) + ", seed " + fuzz.seed();
       try {
-        if (connection.ask(each, payload) instanceof Failure e && e.code() == ErrorCode.INTERNAL) {
+        if (connection.ask(each, payload) instanceof ErrorReply e
+            && e.code() == ErrorCode.INTERNAL) {
           throw new AssertionError(e.detail() + ": " + sent);
         }
       } catch (EOFException e) {

@@ -8,7 +8,7 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.Messages;
 import dev.ashlar.testing.RandomRecords;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -100,6 +100,6 @@ final class Insider {
   }
 
   private Message ask(Message request) throws IOException {
-    return master.ask(RecordCodec.encodeMessage(request), new byte[0]);
+    return master.ask(Messages.encode(request), new byte[0]);
   }
 }

@@ -14,7 +14,7 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.internal.process.Release;
+import dev.ashlar.protocol.Release;
 import dev.ashlar.protocol.message.CommandChannel;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ReplicaState;

@@ -221,8 +221,8 @@ class PosixFilesTest {
     Attr attr = fs.link(device, dir, "link");
     assertEquals(
         List.of(060640, 1000, 7, 2),
-        List.of(NodeType.statMode(attr), attr.uid(), attr.gid(), attr.links()));
-    assertEquals(0xffff_ffffL, NodeType.rdev(attr));
+        List.of(attr.statMode(), attr.uid(), attr.gid(), attr.links()));
+    assertEquals(0xffff_ffffL, attr.rdev());
     assertEquals(FileType.FILE, attr.type());
     assertEquals(dir, a.parent(shared).inode());
     fails(ErrorCode.INVALID, () -> a.truncate(device, 1));

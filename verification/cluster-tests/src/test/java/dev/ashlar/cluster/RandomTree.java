@@ -80,7 +80,7 @@ record RandomTree(AshlarFileSystem fs, PosixFileSystem posix, long root, Random 
     for (Attr attr : fs.stream(directory).map(MasterReply.Entry::attr).toList()) {
       if (attr.isDirectory()) {
         collectFiles(attr.inode(), files);
-      } else if (NodeType.of(attr) == NodeType.FILE && attr.size() > 0) {
+      } else if (attr.nodeType() == NodeType.FILE && attr.size() > 0) {
         files.add(attr);
       }
     }
@@ -136,8 +136,7 @@ record RandomTree(AshlarFileSystem fs, PosixFileSystem posix, long root, Random 
 
   private void write(long parent, String name) throws IOException {
     if (fs.stream(parent)
-        .anyMatch(
-            entry -> entry.name().equals(name) && NodeType.of(entry.attr()) != NodeType.FILE)) {
+        .anyMatch(entry -> entry.name().equals(name) && entry.attr().nodeType() != NodeType.FILE)) {
       return;
     }
     try (OpenFile file = posix.create(parent, name, 0644, USER, false)) {
@@ -171,9 +170,9 @@ record RandomTree(AshlarFileSystem fs, PosixFileSystem posix, long root, Random 
     for (String name : fs.listxattrs(attr.inode())) {
       line.append(' ').append(name).append(Arrays.toString(fs.getxattr(attr.inode(), name)));
     }
-    switch (NodeType.of(attr)) {
+    switch (attr.nodeType()) {
       case SYMLINK -> line.append(' ').append(fs.readlink(attr.inode()));
-      case BLOCK_DEVICE -> line.append(' ').append(NodeType.rdev(attr));
+      case BLOCK_DEVICE -> line.append(' ').append(attr.rdev());
       case FILE -> {
         try (FileReader reader = fs.reader(attr.inode())) {
           ByteBuffer content = ByteBuffer.allocate((int) reader.size());

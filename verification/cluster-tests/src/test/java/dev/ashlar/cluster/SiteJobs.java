@@ -129,7 +129,7 @@ abstract class SiteJobs {
   void assertReadOnly(Site site) {
     for (String name : members()) {
       AshlarException refusal = assertThrows(AshlarException.class, () -> write(site, name, -1));
-      assertTrue(ErrorReason.READ_ONLY_COPY.isCauseOf(refusal), refusal::toString);
+      assertTrue(AshlarException.hasReason(refusal, ErrorReason.READ_ONLY_COPY), refusal::toString);
     }
   }
 

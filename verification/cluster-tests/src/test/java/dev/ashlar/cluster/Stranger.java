@@ -1,8 +1,8 @@
 package dev.ashlar.cluster;
 
-import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.codec.DecodeException;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.Messages;
 import dev.ashlar.protocol.rpc.Role;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
@@ -82,7 +82,7 @@ final class Stranger implements AutoCloseable {
     }
     int length = reply.getInt();
     try {
-      return RecordCodec.decodeMessage(reply.slice().limit(length));
+      return Messages.decode(reply.slice().limit(length));
     } catch (DecodeException e) {
       throw new IOException(e);
     }

@@ -1,6 +1,6 @@
 package dev.ashlar.cluster;
 
-import static dev.ashlar.protocol.internal.names.VolumeFiles.WRITER_ATTRIBUTE;
+import static dev.ashlar.protocol.internal.volume.VolumeFiles.WRITER_ATTRIBUTE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;

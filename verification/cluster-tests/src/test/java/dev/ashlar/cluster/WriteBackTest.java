@@ -136,7 +136,7 @@ class WriteBackTest {
     for (MasterReply.Entry entry : client.readdir(directory, "", 1_000).entries()) {
       Attr attr = entry.attr();
       lines.add(entry.name() + " " + attr);
-      switch (NodeType.of(attr)) {
+      switch (attr.nodeType()) {
         case DIRECTORY -> lines.addAll(describe(client, attr.inode()));
         case SYMLINK -> lines.add(client.readlink(attr.inode()));
         case FILE -> lines.add(text(client, attr.inode()));

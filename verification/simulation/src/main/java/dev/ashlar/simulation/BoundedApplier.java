@@ -10,8 +10,8 @@ import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ReadMeter;
 import dev.ashlar.master.store.CountingTxn;
 import dev.ashlar.master.store.WriteTxn;
-import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
 
 /**
  * Checks that the master does bounded work per Raft log entry. It applies each command under a

@@ -2,13 +2,13 @@ package dev.ashlar.simulation;
 
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.RecordCodec;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -83,7 +83,7 @@ final class ReplicationChecker {
       LogCommand c = RecordCodec.decodeTagged(LogCommand.class, command);
       Message r = SimNetwork.decode(reply);
       boolean repeated = false;
-      if (c instanceof LogCommand.ClientCommand m && !(r instanceof Failure)) {
+      if (c instanceof LogCommand.ClientCommand m && !(r instanceof ErrorReply)) {
         Integer before = executed.put(new RequestId(m.client(), m.seq()), Arrays.hashCode(reply));
         if (before != null && before != Arrays.hashCode(reply)) {
           throw new Violation("What a client asked once was carried out twice: " + m);
@@ -93,7 +93,7 @@ final class ReplicationChecker {
       if (c instanceof LogCommand.CloseLeases m) {
         Arrays.stream(m.epochs()).forEach(closed::add);
       } else if (c instanceof LogCommand.ClientCommand m
-          && !(r instanceof Failure)
+          && !(r instanceof ErrorReply)
           && !repeated
           && closed.contains(epoch(m.command()))) {
         throw new Violation("Under a closed lease this went through: " + m.command());

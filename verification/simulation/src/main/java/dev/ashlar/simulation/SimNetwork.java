@@ -2,11 +2,11 @@ package dev.ashlar.simulation;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.Messages;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcReply;
 import io.netty.buffer.ByteBuf;
@@ -173,7 +173,7 @@ final class SimNetwork {
     if (sender.process().dead()) {
       return new CompletableFuture<>();
     }
-    Packet packet = new Packet(from, address, RecordCodec.encodeMessage(message), bytes);
+    Packet packet = new Packet(from, address, Messages.encode(message), bytes);
     Call call = new Call(sender.process(), packet, message.getClass().getSimpleName());
     if (!admits(from, address, newConnection)) {
       scheduler.after(
@@ -265,7 +265,7 @@ final class SimNetwork {
 
   static Message decode(byte[] bytes) {
     try {
-      return RecordCodec.decodeMessage(ByteBuffer.wrap(bytes));
+      return Messages.decode(ByteBuffer.wrap(bytes));
     } catch (DecodeException e) {
       throw new Violation("A message cannot be read: " + e.getMessage(), e);
     }
@@ -335,7 +335,7 @@ final class SimNetwork {
     @Override
     public void answered(Message message, byte[] payload) {
       unregister();
-      if (message instanceof Failure e && e.code() == ErrorCode.INTERNAL) {
+      if (message instanceof ErrorReply e && e.code() == ErrorCode.INTERNAL) {
         scheduler.fail(
             new Violation(packet.to() + " answers " + requestName + " with a bug: " + e.detail()));
       }
@@ -345,7 +345,7 @@ final class SimNetwork {
       if (sender == null) {
         return;
       }
-      byte[] bytes = RecordCodec.encodeMessage(message);
+      byte[] bytes = Messages.encode(message);
       long ns = delayNs(machine(packet.to()), packet.from());
       if (ns >= 0) {
         scheduler.after(ns, () -> deliver(() -> complete(bytes, maybeCorrupt(payload))));
@@ -360,7 +360,7 @@ final class SimNetwork {
       scheduler.trace().note(scheduler.nowNs());
       scheduler.trace().note(bytes.length * 31L + payload.length);
       Message message = decode(bytes);
-      if (message instanceof Failure e) {
+      if (message instanceof ErrorReply e) {
         answer.completeExceptionally(e.exception());
         return;
       }

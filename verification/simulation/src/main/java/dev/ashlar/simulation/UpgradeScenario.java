@@ -10,8 +10,8 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
 import java.util.SplittableRandom;
 import java.util.function.Predicate;
 

@@ -1,6 +1,6 @@
 package dev.ashlar.volume.catalog;
 
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 

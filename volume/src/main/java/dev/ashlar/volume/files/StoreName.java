@@ -1,8 +1,8 @@
 package dev.ashlar.volume.files;
 
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.internal.names.ReservedNames;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.ReservedNames;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Matcher;

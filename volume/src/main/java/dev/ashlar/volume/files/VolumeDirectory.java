@@ -7,7 +7,7 @@ import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.errors.Invariant;
-import dev.ashlar.protocol.internal.names.ReservedNames;
+import dev.ashlar.protocol.internal.volume.ReservedNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand.UnlinkStoreFiles;
 import dev.ashlar.protocol.message.MasterReply;
@@ -24,7 +24,7 @@ public record VolumeDirectory(AshlarFileSystem fs, World world, long inode) {
   public record Link(StoreName name, Attr file) {
     public static Optional<Link> of(MasterReply.Entry entry) {
       return StoreName.parse(entry.name())
-          .filter(_ -> NodeType.of(entry.attr()) == NodeType.FILE)
+          .filter(_ -> entry.attr().nodeType() == NodeType.FILE)
           .map(name -> new Link(name, entry.attr()));
     }
   }

@@ -8,7 +8,7 @@ import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.files.BaseNotice;
@@ -126,7 +126,7 @@ final class Inventory {
     storesByVolume = new HashMap<>();
     for (MasterReply.Entry entry : entries) {
       VolumeDirectory.Link.of(entry).ifPresent(this::add);
-      if (!VolumeFiles.isReserved(entry.name()) && NodeType.of(entry.attr()) == NodeType.FILE) {
+      if (!VolumeFiles.isReserved(entry.name()) && entry.attr().nodeType() == NodeType.FILE) {
         Log log = updated(entry);
         present.put(entry.name(), log);
         byVolume.computeIfAbsent(log.volume, _ -> new ArrayList<>()).add(log);

@@ -35,7 +35,7 @@ record Rollback(Catalog catalog, LeaseAcquirer leases, Renamer renamer) {
     VolumeRef name = snapshot.withoutSnapshot();
     Optional<Attr> entry = catalog.entry(name);
     long inode = entry.map(Attr::inode).orElse(0L);
-    NodeType present = entry.map(NodeType::of).orElse(null);
+    NodeType present = entry.map(Attr::nodeType).orElse(null);
     Attr source = catalog.get(snapshot);
     Policy policy = Policy.parse(source.policy());
     if (present == null) {

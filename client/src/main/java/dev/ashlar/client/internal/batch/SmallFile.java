@@ -6,7 +6,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Name;
-import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.ErrorReply;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
@@ -126,7 +126,7 @@ public final class SmallFile {
   }
 
   /** Adopts the masters' decision. A new file with another policy than its pack is declined. */
-  public void settle(@Nullable Attr attr, @Nullable Failure refusal) {
+  public void settle(@Nullable Attr attr, @Nullable ErrorReply refusal) {
     if (refusal == null) {
       state.set(State.COMMITTED);
     }

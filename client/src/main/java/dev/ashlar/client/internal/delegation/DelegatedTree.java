@@ -2,6 +2,7 @@ package dev.ashlar.client.internal.delegation;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
@@ -320,7 +321,8 @@ final class DelegatedTree {
     FileNames.check(name);
     Node node = parent.child(name);
     if (node == null) {
-      throw new AshlarException(ErrorCode.NOT_FOUND, name + ": no such file or directory");
+      throw new AshlarException(
+          ErrorCode.NOT_FOUND, name + ": no such file or directory", ErrorReason.NO_SUCH_NAME, "");
     }
     return node;
   }

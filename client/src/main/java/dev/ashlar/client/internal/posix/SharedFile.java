@@ -415,7 +415,7 @@ public final class SharedFile {
         var _ = w.file().fsync(services.config().masterDeadline());
       } catch (AshlarException e) {
         if (e.code() == ErrorCode.NO_SPACE && w.equals(writing)) {
-          overQuota = ErrorReason.QUOTA_EXCEEDED.isCauseOf(e);
+          overQuota = AshlarException.hasReason(e, ErrorReason.QUOTA_EXCEEDED);
           w.file().publishHoles();
         }
         rethrowUnlessRetired(w, e);

@@ -46,7 +46,7 @@ public record StoredChunk(Policy policy, ChunkPlace place, boolean shared) {
             place.index(),
             place.chunk(),
             place.version(),
-            place.base(),
+            place.lostBlocks(),
             place.storedLength(),
             place.validLength(),
             place.group(),

@@ -1,7 +1,7 @@
 package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.process.PortCheck;
+import dev.ashlar.protocol.rpc.PortCheck;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;

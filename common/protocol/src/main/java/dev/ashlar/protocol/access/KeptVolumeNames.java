@@ -1,6 +1,6 @@
 package dev.ashlar.protocol.access;
 
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.security.PeerIdentity;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;

@@ -8,6 +8,7 @@ import static java.lang.constant.ConstantDescs.INIT_NAME;
 import java.lang.classfile.ClassBuilder;
 import java.lang.classfile.ClassFile;
 import java.lang.classfile.CodeBuilder;
+import java.lang.classfile.TypeKind;
 import java.lang.constant.ClassDesc;
 import java.lang.constant.ConstantDescs;
 import java.lang.constant.DynamicConstantDesc;
@@ -62,20 +63,22 @@ final class BodyGenerator {
           long[].class,
           "Longs");
 
+  private final ValueCodecs values;
   private final ClassDesc record;
   private final RecordComponent[] components;
   private final List<ValueCodec> codecs = new ArrayList<>();
 
-  private BodyGenerator(Class<?> type) {
+  private BodyGenerator(Class<?> type, ValueCodecs values) {
+    this.values = values;
     this.record = desc(type);
     this.components = type.getRecordComponents();
   }
 
-  static RecordBody generate(Class<?> type) {
+  static RecordBody generate(Class<?> type, ValueCodecs values) {
     if (!type.isRecord()) {
       throw new IllegalArgumentException(type.getName() + " is not a record and has no encoding");
     }
-    BodyGenerator generator = new BodyGenerator(type);
+    BodyGenerator generator = new BodyGenerator(type, values);
     try {
       ClassDesc name = ClassDesc.of(type.getPackageName(), type.getSimpleName() + "Body");
       // Without a branch there is no need of stack maps, which are most of the work.
@@ -111,8 +114,13 @@ final class BodyGenerator {
 
   private void write(CodeBuilder b) {
     codecs.clear();
+    int tail = -1;
     for (RecordComponent component : components) {
       ClassDesc type = desc(component.getType());
+      if (tail < 0 && component.isAnnotationPresent(OptionalTail.class)) {
+        tail = b.allocateLocal(TypeKind.INT);
+        b.aload(2).invokevirtual(OUT, "beginTail", MethodTypeDesc.of(CD_int)).istore(tail);
+      }
       if (isDirect(component)) {
         b.aload(2)
             .aload(1)
@@ -128,6 +136,9 @@ final class BodyGenerator {
             .aload(2);
         b.invokeinterface(CODEC, "write", MethodTypeDesc.of(CD_void, CD_Object, OUT));
       }
+    }
+    if (tail >= 0) {
+      b.aload(2).iload(tail).invokevirtual(OUT, "endTail", MethodTypeDesc.of(CD_void, CD_int));
     }
     b.return_();
   }
@@ -162,7 +173,7 @@ final class BodyGenerator {
     b.loadConstant(
         DynamicConstantDesc.ofNamed(
             CLASS_DATA_AT, ConstantDescs.DEFAULT_NAME, CODEC, codecs.size()));
-    codecs.add(ValueCodecs.of(component.getAnnotatedType()));
+    codecs.add(values.of(component.getAnnotatedType()));
   }
 
   private static final java.lang.constant.DirectMethodHandleDesc CLASS_DATA_AT =

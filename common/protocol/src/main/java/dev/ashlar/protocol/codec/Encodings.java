@@ -1,10 +1,9 @@
 package dev.ashlar.protocol.codec;
 
-import dev.ashlar.protocol.message.DecodeException;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 
-/** The untyped implementation of {@link dev.ashlar.protocol.message.RecordCodec}. */
+/** The untyped implementation of {@link dev.ashlar.protocol.codec.RecordCodec}. */
 public final class Encodings {
   private Encodings() {}
 
@@ -28,7 +27,7 @@ public final class Encodings {
   public static Object readRecord(Class<?> type, ByteBuffer bytes) throws DecodeException {
     RecordInput in = input(bytes);
     int from = in.position();
-    Object record = RecordPlan.of(type).read(in);
+    Object record = Plans.of(type).read(in);
     bytes.position(bytes.position() + in.position() - from);
     return record;
   }
@@ -37,20 +36,20 @@ public final class Encodings {
   public static Object readTagged(Class<?> sealedType, ByteBuffer bytes) throws DecodeException {
     RecordInput in = input(bytes);
     int from = in.position();
-    Object record = SealedPlan.of(sealedType).readTagged(in);
+    Object record = Plans.readTagged(sealedType, in);
     bytes.position(bytes.position() + in.position() - from);
     return record;
   }
 
   private static RecordOutput recordOutput(Record record) {
     RecordOutput out = new RecordOutput();
-    RecordPlan.of(record.getClass()).write(record, out);
+    Plans.of(record.getClass()).write(record, out);
     return out;
   }
 
   private static RecordOutput taggedOutput(Object record) {
     RecordOutput out = new RecordOutput();
-    SealedPlan.writeTagged(record, out);
+    Plans.writeTagged(record, out);
     return out;
   }
 

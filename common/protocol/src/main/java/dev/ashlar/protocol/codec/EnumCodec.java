@@ -1,7 +1,6 @@
 package dev.ashlar.protocol.codec;
 
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.DecodeException;
 import org.jspecify.annotations.Nullable;
 
 /** An enum by its ordinal. */
@@ -9,7 +8,7 @@ record EnumCodec(Object[] constants) implements ValueCodec {
   @Override
   @SuppressWarnings("EnumOrdinal") // these enums document their order as the wire format
   public void write(@Nullable Object value, RecordOutput out) {
-    out.writeUnsigned(((Enum<?>) ValueCodecs.present(value)).ordinal());
+    out.writeUnsigned(((Enum<?>) ValueCodec.present(value)).ordinal());
   }
 
   @Override

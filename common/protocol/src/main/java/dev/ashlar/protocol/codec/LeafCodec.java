@@ -1,6 +1,5 @@
 package dev.ashlar.protocol.codec;
 
-import dev.ashlar.protocol.message.DecodeException;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -37,7 +36,7 @@ record LeafCodec<T>(Class<T> type, BiConsumer<RecordOutput, T> writer, Reader<T>
 
   @Override
   public void write(@Nullable Object value, RecordOutput out) {
-    writer.accept(out, type.cast(ValueCodecs.present(value)));
+    writer.accept(out, type.cast(ValueCodec.present(value)));
   }
 
   @Override

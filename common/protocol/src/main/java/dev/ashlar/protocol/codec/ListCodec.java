@@ -1,6 +1,5 @@
 package dev.ashlar.protocol.codec;
 
-import dev.ashlar.protocol.message.DecodeException;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
@@ -10,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 record ListCodec(ValueCodec element) implements ValueCodec {
   @Override
   public void write(@Nullable Object value, RecordOutput out) {
-    List<?> list = (List<?>) ValueCodecs.present(value);
+    List<?> list = (List<?>) ValueCodec.present(value);
     int count = list.size();
     if (count > Limits.ELEMENTS) {
       throw new IllegalArgumentException(

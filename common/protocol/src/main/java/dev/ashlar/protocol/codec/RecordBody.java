@@ -1,7 +1,5 @@
 package dev.ashlar.protocol.codec;
 
-import dev.ashlar.protocol.message.DecodeException;
-
 /**
  * Writes and reads the components of one record type, in order. Implemented by generated classes,
  * see {@link BodyGenerator}.

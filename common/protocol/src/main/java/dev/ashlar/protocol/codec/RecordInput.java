@@ -1,7 +1,6 @@
 package dev.ashlar.protocol.codec;
 
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.DecodeException;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;

@@ -67,6 +67,21 @@ public final class RecordOutput {
     }
   }
 
+  /** Returns the mark for {@link #endTail}. */
+  public int beginTail() {
+    return size;
+  }
+
+  /** Takes back an {@link OptionalTail} that has only defaults, each of which is a zero byte. */
+  public void endTail(int mark) {
+    for (int i = mark; i < size; i++) {
+      if (bytes[i] != 0) {
+        return;
+      }
+    }
+    size = mark;
+  }
+
   /** Writes an unsigned LEB128 varint. */
   void writeUnsigned(long value) {
     ensure(Limits.VARINT_BYTES);

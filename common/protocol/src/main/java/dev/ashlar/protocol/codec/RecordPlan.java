@@ -1,8 +1,6 @@
 package dev.ashlar.protocol.codec;
 
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.Tag;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -10,13 +8,6 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 final class RecordPlan {
-  private static final ClassValue<RecordPlan> PLANS =
-      new ClassValue<>() {
-        @Override
-        protected RecordPlan computeValue(Class<?> type) {
-          return new RecordPlan(type);
-        }
-      };
 
   private final Class<?> type;
   private final RecordBody body;
@@ -28,14 +19,10 @@ final class RecordPlan {
    */
   private @Nullable Object empty;
 
-  private RecordPlan(Class<?> type) {
+  RecordPlan(Class<?> type, ValueCodecs values) {
     this.type = type;
-    this.body = BodyGenerator.generate(type);
+    this.body = BodyGenerator.generate(type, values);
     this.tag = type.isAnnotationPresent(Tag.class) ? tagOf(type) : 0;
-  }
-
-  static RecordPlan of(Class<?> type) {
-    return PLANS.get(type);
   }
 
   /** Number in its sealed interface. */

@@ -3,8 +3,6 @@ package dev.ashlar.protocol.codec;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.RetiredTags;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
@@ -12,21 +10,14 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The codec of a sealed interface: a tag, then that record. One per interface. Thread-safe. */
+/** The records of a sealed interface, by their tags. One per interface. Thread-safe. */
 final class SealedPlan {
-  private static final ClassValue<SealedPlan> PLANS =
-      new ClassValue<>() {
-        @Override
-        protected SealedPlan computeValue(Class<?> type) {
-          return new SealedPlan(type);
-        }
-      };
 
   private final Class<?> type;
   private final @Nullable Class<?>[] byTag;
   private final Set<Long> retired = new HashSet<>();
 
-  private SealedPlan(Class<?> type) {
+  SealedPlan(Class<?> type) {
     if (!type.isSealed()) {
       throw new IllegalArgumentException(
           type.getName() + " is not sealed: its records cannot be told apart by tags");
@@ -50,17 +41,8 @@ final class SealedPlan {
     }
   }
 
-  static SealedPlan of(Class<?> type) {
-    return PLANS.get(type);
-  }
-
-  static void writeTagged(Object record, RecordOutput out) {
-    RecordPlan plan = RecordPlan.of(record.getClass());
-    out.writeUnsigned(plan.tag());
-    plan.write(record, out);
-  }
-
-  Object readTagged(RecordInput in) throws DecodeException {
+  /** Reads a tag, and returns the type of the record that follows. */
+  Class<?> readTag(RecordInput in) throws DecodeException {
     long tag = in.unsigned();
     Class<?> found = tag < 0 || tag >= byTag.length ? null : byTag[(int) tag];
     if (found == null && retired.contains(tag)) {
@@ -75,7 +57,7 @@ final class SealedPlan {
               + Long.toUnsignedString(tag)
               + " is not known here: the other side may be newer, update this one");
     }
-    return RecordPlan.of(found).read(in);
+    return found;
   }
 
   private void collect(Class<?> type, List<Class<?>> records) {

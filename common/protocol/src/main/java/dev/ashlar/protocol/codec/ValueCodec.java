@@ -1,6 +1,5 @@
 package dev.ashlar.protocol.codec;
 
-import dev.ashlar.protocol.message.DecodeException;
 import org.jspecify.annotations.Nullable;
 
 /** Encoding of a value that is not primitive. */
@@ -16,5 +15,14 @@ public interface ValueCodec {
   /** A component: missing if the record ends before it. */
   default @Nullable Object readOrMissing(RecordInput in) throws DecodeException {
     return in.atEnd() ? missing(in) : read(in);
+  }
+
+  /** Refuses a null where the type has no {@code @Nullable}. */
+  static Object present(@Nullable Object value) {
+    if (value == null) {
+      throw new IllegalArgumentException(
+          "A component that is not @Nullable is null and cannot be encoded");
+    }
+    return value;
   }
 }

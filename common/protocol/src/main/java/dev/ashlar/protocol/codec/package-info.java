@@ -1,5 +1,5 @@
 /**
- * The implementation of {@link dev.ashlar.protocol.message.RecordCodec}. Public only because
+ * The implementation of {@link dev.ashlar.protocol.codec.RecordCodec}. Public only because
  * generated code calls it.
  */
 @NullMarked

@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.internal.event.Event;
 import dev.ashlar.protocol.internal.event.HistoryEntry;
 import dev.ashlar.protocol.internal.health.Acknowledgement;

@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.internal.event.EventFilter;
 import dev.ashlar.protocol.internal.health.Acknowledgement;
 import dev.ashlar.protocol.internal.notify.NotifyTarget;

@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.NodeType;
+
 /**
  * The attributes of an inode. Times are ns since 1970.
  *
@@ -33,5 +35,24 @@ public record Attr(
   /** Whether the inode is a directory. */
   public boolean isDirectory() {
     return type == FileType.DIRECTORY;
+  }
+
+  /** The POSIX type, which tells special files apart. */
+  public NodeType nodeType() {
+    return switch (type) {
+      case DIRECTORY -> NodeType.DIRECTORY;
+      case SYMLINK -> NodeType.SYMLINK;
+      case FILE, PACK -> NodeType.ofMode(mode);
+    };
+  }
+
+  /** The whole st_mode, with the bits of the type. */
+  public int statMode() {
+    return nodeType().modeBits() | mode;
+  }
+
+  /** The number of the device that a special file stands for; 0 for other files. */
+  public long rdev() {
+    return nodeType().isDevice() ? version : 0;
   }
 }

@@ -8,9 +8,10 @@ import java.util.List;
  *
  * @param index position in the file: it covers bytes from index * chunkBytes
  * @param version of the chunk; for a writer the one to write
- * @param base for a writer: the committed version it may share leading stripes with, 0 if there is
- *     none. For a reader, see {@link #lostBlocks}
- * @param storedLength bytes that were encoded (of {@code version}, or of {@code base} for a writer)
+ * @param lostBlocks a bit mask of the blocks that the masters count as lost, if those are more than
+ *     the policy tolerates, and else 0. Such a block has a place only because a part of it may be
+ *     left. Listings for fsck always give 0
+ * @param storedLength bytes that were encoded
  * @param validLength bytes that belong to the file (a truncation leaves storedLength alone); the
  *     rest up to the chunk's end reads as zeros
  * @param blocks one per block of the policy, in order
@@ -21,20 +22,11 @@ public record ChunkPlace(
     int index,
     long chunk,
     long version,
-    long base,
+    long lostBlocks,
     long storedLength,
     long validLength,
     long group,
     long groupEpoch,
     List<BlockPlace> blocks,
     int[] roots,
-    BlockToken token) {
-  /**
-   * A bit mask of the blocks that the masters count as lost, if those are more than the policy
-   * tolerates, and else 0. Such a block has a place only because a part of it may be left, and the
-   * masters know no further copy. Masters before 0.7.0, and listings for fsck, always give 0.
-   */
-  public long lostBlocks() {
-    return (token.rights() & BlockToken.WRITE) == 0 ? base : 0;
-  }
-}
+    BlockToken token) {}

@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockLayout;
+import dev.ashlar.protocol.codec.Tag;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

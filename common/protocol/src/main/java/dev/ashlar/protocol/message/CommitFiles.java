@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
 import java.util.List;
@@ -91,25 +92,37 @@ public record CommitFiles(
    * The name to give a file, with its missing directories and its extended attributes.
    *
    * @param directories the path from {@code parent} to the file's directory. Missing ones are
-   *     created with {@code directoryMode} and the file's owner. No symbolic link is followed.
+   *     created with the file's owner. No symbolic link is followed.
+   * @param modeAndKind the stored form of {@link #directoryMode} and {@link #isObject}
    */
   public record Name(
       long parent,
       List<String> directories,
-      int directoryMode,
+      int modeAndKind,
       String name,
       Condition condition,
       List<Xattr> xattrs) {
-    /**
-     * A bit of {@code directoryMode} that makes the directories {@link ObjectCommand#IMPLICIT}, and
-     * the file an object of the bucket {@code parent}.
-     */
-    public static final int IMPLICIT = 1 << 16;
+    private static final int OBJECT = 1 << 16;
 
     private static final int XATTR_BYTES_PER_UNIT = 256;
 
     /** The weight of a directory. It keeps a command from creating more directories than files. */
     private static final int DIRECTORY_WEIGHT = 4;
+
+    /**
+     * @param isObject makes the missing directories {@link ObjectCommand#IMPLICIT}, and the file an
+     *     object of the bucket {@code parent}
+     */
+    public Name(
+        long parent,
+        List<String> directories,
+        int directoryMode,
+        boolean isObject,
+        String name,
+        Condition condition,
+        List<Xattr> xattrs) {
+      this(parent, directories, directoryMode | (isObject ? OBJECT : 0), name, condition, xattrs);
+    }
 
     /** A name directly in a directory, without extended attributes. */
     public static Name of(long parent, String name, boolean replace) {
@@ -119,12 +132,12 @@ public record CommitFiles(
 
     /** Whether the sender is an S3 gateway, so that missing directories are implicit ones. */
     public boolean isObject() {
-      return (directoryMode & IMPLICIT) != 0;
+      return (modeAndKind & OBJECT) != 0;
     }
 
     /** The permission bits of the missing directories. */
-    public int directoryPermissions() {
-      return directoryMode & ~IMPLICIT;
+    public int directoryMode() {
+      return modeAndKind & ~OBJECT;
     }
 
     /** The cost of this name: 4 per directory, and 1 per started 256 bytes of each attribute. */

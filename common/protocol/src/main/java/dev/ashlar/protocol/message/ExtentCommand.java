@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.JournalFormat;
+import dev.ashlar.protocol.codec.Tag;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -14,8 +16,8 @@ public sealed interface ExtentCommand extends Command.Extension {
   /** Stands for the current version of a file. */
   long LATEST = -1;
 
-  /** Most edits or moves in one command. */
-  int MAX_EDITS = 16_384;
+  /** Most edits or moves in one command. A whole journal fits into one. */
+  int MAX_EDITS = JournalFormat.MAX_RANGES;
 
   /** Most chunks committed by one command. */
   int MAX_CHUNKS = 4_096;

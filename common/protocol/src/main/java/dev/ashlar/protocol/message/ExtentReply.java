@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -61,7 +62,8 @@ public sealed interface ExtentReply extends MasterReply.Content {
    * @param outcomes one for each file of a {@link CommitFiles}, in order
    * @param usage that of the only file; null for a pack
    * @param next the newly staged chunks; empty if none were requested or could be placed
-   * @param reasons the {@link TypedError#reasonNumber} of each outcome; empty before level 5
+   * @param reasons the {@link ErrorReply#reasonNumber} of each outcome, which has its own only from
+   *     level 8
    */
   @Tag(3011)
   record FilesCommitted(
@@ -76,11 +78,11 @@ public sealed interface ExtentReply extends MasterReply.Content {
     }
 
     /** Why the file at an index was refused; null if it was committed. */
-    public @Nullable Failure refusal(int index) {
+    public @Nullable ErrorReply refusal(int index) {
       ErrorReply refusal = outcomes.get(index).refusal();
-      return refusal == null || index >= reasons.length
+      return refusal == null || refusal.reasonNumber() != 0 || index >= reasons.length
           ? refusal
-          : new TypedError(
+          : new ErrorReply(
               refusal.code(), refusal.detail(), reasons[index], refusal.exception().argument());
     }
 

@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
+
 /** Replies to {@link FeatureRequest}. */
 public sealed interface FeatureReply extends MasterReply.Content {
   /** During a migration, the remaining chunks are counted up to this number. */

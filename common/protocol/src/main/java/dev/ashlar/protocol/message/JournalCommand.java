@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
+
 /** Commands about fsync journals. */
 public sealed interface JournalCommand extends Command.Extension {
   /**

@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
 import java.util.List;
 
 /** Replies to {@link JournalCommand} and {@link JournalRequest}. */

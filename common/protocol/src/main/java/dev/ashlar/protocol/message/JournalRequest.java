@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
+
 /** Requests to the leader about fsync journals. */
 public sealed interface JournalRequest extends MasterRequest.Journal {
   /**

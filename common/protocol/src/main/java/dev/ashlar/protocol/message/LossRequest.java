@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.codec.Tag;
 import java.util.List;
 
 /** Requests to the leader about chunks that have lost bytes. */

@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.codec.Tag;
 
 /**
  * Requests about the {@link BackupManifest} and the recovery notes of one disk. They need no token,

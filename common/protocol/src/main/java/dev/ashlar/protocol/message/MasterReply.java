@@ -2,6 +2,7 @@ package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.internal.disk.SlowDisk;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

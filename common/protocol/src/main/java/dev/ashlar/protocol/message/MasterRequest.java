@@ -1,6 +1,8 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.codec.RetiredTags;
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.internal.disk.DiskCondition;
 import dev.ashlar.protocol.internal.disk.Drive;
 import java.util.List;

@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.internal.capacity.Absorption;
 import dev.ashlar.protocol.internal.capacity.CapacityForecast;
 import dev.ashlar.protocol.internal.capacity.HistoryPoint;

@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.internal.capacity.HistoryPeriod;
 import dev.ashlar.protocol.internal.process.ClientProcess;
 import java.time.Duration;

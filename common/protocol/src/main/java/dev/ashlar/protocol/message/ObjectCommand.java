@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
+
 /**
  * Commands for object storage. A bucket is a directory. Its objects are the regular files below it,
  * and the directories that have a {@link #DIGEST}. A key is the path from the bucket, and that of a

@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
+
 /** A fact that must still hold in the log entry that applies a {@link Command.Guarded}. */
 public sealed interface Precondition {
   /**

@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
 import java.time.Duration;
 
 /** Backup of the metadata, and the operator's decisions when it is older than the disks. */

@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.codec.Tag;
 
 /**
  * Requests to one replica of the fsync journal that the token names. Records are read as blocks.

@@ -1,7 +1,7 @@
 package dev.ashlar.protocol.message;
 
-import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.internal.text.ShellWords;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import java.util.Locale;
 
 /**

@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
+
 /** Requests to the leader about scrubbing. */
 public sealed interface ScrubRequest extends MasterRequest.Scrub {
   /** Has every disk scrubbed at full speed. Answered by {@link ScrubReply.Status}. */

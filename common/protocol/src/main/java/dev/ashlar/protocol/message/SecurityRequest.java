@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
+
 /**
  * Requests to revoke certificates, rotate token keys and check the sender's rights. Those about
  * revocations are answered by {@link SecurityReply.Revocations}.

@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
+
 /** Queries that any master answers from its own copy of the metadata, even without a quorum. */
 public sealed interface StaleRequest extends MasterRequest.Posix {
   MasterRequest query();

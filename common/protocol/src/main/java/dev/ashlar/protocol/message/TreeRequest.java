@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
+
 /** Queries about snapshots, usage and quotas. */
 public sealed interface TreeRequest extends MasterRequest.Tree {
   /** The most items in a request or a reply. */

@@ -2,9 +2,9 @@ package dev.ashlar.protocol.rpc;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.Failure;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.Messages;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -31,7 +31,20 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
   /** A connection is replaced this long before the server's certificate expires. */
   private static final Duration EXPIRY_MARGIN = Duration.ofHours(1);
 
-  private final ConnectionSlot slot;
+  /** The owner of a connection. Its {@code toString} names the peer. */
+  interface Slot {
+    RpcOptions options();
+
+    void onReady(ClientConnection created);
+
+    void onAnswer();
+
+    void onWritable();
+
+    void onClosed(ClientConnection lost, AshlarException cause);
+  }
+
+  private final Slot slot;
   private final @Nullable Credentials credentials;
   private final @Nullable PeerIdentity localIdentity;
   private final Channel channel;
@@ -51,8 +64,7 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
 
   private @Nullable AshlarException reason;
 
-  ClientConnection(
-      ConnectionSlot slot, Channel channel, Role expected, @Nullable Credentials credentials) {
+  ClientConnection(Slot slot, Channel channel, Role expected, @Nullable Credentials credentials) {
     this.credentials = credentials;
     localIdentity = credentials == null ? null : credentials.identity();
     this.slot = slot;
@@ -242,7 +254,7 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
   private void answered(PendingRequest request, byte[] header, ByteBuf payload) {
     RpcReply reply;
     try {
-      reply = new RpcReply(RecordCodec.decodeMessage(ByteBuffer.wrap(header)), payload);
+      reply = new RpcReply(Messages.decode(ByteBuffer.wrap(header)), payload);
     } catch (DecodeException e) {
       payload.release();
       request.fail(
@@ -260,7 +272,7 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
       payload.release();
       throw e;
     }
-    if (reply.message() instanceof Failure error) {
+    if (reply.message() instanceof ErrorReply error) {
       reply.close();
       request.fail(error.exception());
     } else {
@@ -272,7 +284,7 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
     AshlarException cause;
     try {
       cause =
-          RecordCodec.decodeMessage(ByteBuffer.wrap(header)) instanceof Failure error
+          Messages.decode(ByteBuffer.wrap(header)) instanceof ErrorReply error
               ? error.exception()
               : new AshlarException(
                   ErrorCode.UNAVAILABLE, slot + " refused the connection without a reason");

@@ -31,7 +31,8 @@ import org.jspecify.annotations.Nullable;
  * whenever there is something to send. All state belongs to one event loop; {@link #submit} is
  * thread-safe.
  */
-final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
+final class ConnectionSlot
+    implements EventLoopQueue.Receiver<PendingRequest>, ClientConnection.Slot {
   private final HostPort address;
   private final Role expected;
   private final EventLoops loops;
@@ -69,7 +70,8 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
     this.deadlineTimer = new DeadlineTimer(loop, this::expire);
   }
 
-  RpcOptions options() {
+  @Override
+  public RpcOptions options() {
     return options;
   }
 
@@ -283,7 +285,8 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
     }
   }
 
-  void onReady(ClientConnection created) {
+  @Override
+  public void onReady(ClientConnection created) {
     if (created == connection && !closed) {
       endConnecting();
       ready = true;
@@ -292,20 +295,23 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
     }
   }
 
-  void onAnswer() {
+  @Override
+  public void onAnswer() {
     breaker.resetDelay();
     if (!queue.isEmpty()) {
       pump();
     }
   }
 
-  void onWritable() {
+  @Override
+  public void onWritable() {
     if (ready) {
       pump();
     }
   }
 
-  void onClosed(ClientConnection lost, AshlarException cause) {
+  @Override
+  public void onClosed(ClientConnection lost, AshlarException cause) {
     if (lost != connection) {
       return;
     }

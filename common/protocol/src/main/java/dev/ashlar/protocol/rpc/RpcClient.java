@@ -5,7 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.Messages;
 import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.security.Credentials;
 import io.netty.buffer.ByteBuf;
@@ -189,7 +189,7 @@ public final class RpcClient implements RpcSender, AutoCloseable {
     String requestName = message.getClass().getSimpleName();
     byte[] header;
     try {
-      header = RecordCodec.encodeMessage(message);
+      header = Messages.encode(message);
     } catch (RuntimeException e) {
       throw new AshlarException(
           ErrorCode.INVALID, requestName + " cannot be encoded: " + e.getMessage(), e);

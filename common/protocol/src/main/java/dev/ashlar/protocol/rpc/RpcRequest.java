@@ -2,8 +2,8 @@ package dev.ashlar.protocol.rpc;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.TypedError;
 import dev.ashlar.protocol.security.PeerIdentity;
 import io.netty.buffer.ByteBuf;
 import java.util.List;
@@ -64,6 +64,6 @@ public interface RpcRequest {
   void fail(ErrorCode code, String detail);
 
   default void fail(AshlarException error) {
-    reply(TypedError.of(error));
+    reply(ErrorReply.of(error));
   }
 }

@@ -7,7 +7,6 @@ import dev.ashlar.protocol.internal.process.BindFailure;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.Exposure;
 import dev.ashlar.protocol.security.HandshakeLimit;
-import dev.ashlar.protocol.security.RefusalLog;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.Channel;
@@ -15,14 +14,9 @@ import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.WriteBufferWaterMark;
-import io.netty.channel.group.ChannelGroup;
-import io.netty.channel.group.DefaultChannelGroup;
-import io.netty.util.concurrent.GlobalEventExecutor;
 import java.net.InetSocketAddress;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicLong;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
@@ -44,19 +38,12 @@ public final class RpcServer implements AutoCloseable {
   private static final int HANDSHAKE_SHARE = 8;
 
   private final String name;
-  private final Role role;
-  private final RpcHandler handler;
   private final EventLoops loops;
   private final RpcOptions options;
   private final @Nullable Credentials credentials;
   private final HandshakeLimit handshakes;
-  private final RefusalLog refusals;
-  private final ChannelGroup channels = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE, true);
-  private final AtomicInteger connections = new AtomicInteger();
-  private final AtomicLong bytes = new AtomicLong();
+  private final ServerState state;
   private final AtomicBoolean closed = new AtomicBoolean();
-  private volatile InetSocketAddress address;
-  private volatile @Nullable OperationObserver observer;
 
   private RpcServer(
       InetSocketAddress bind,
@@ -66,17 +53,14 @@ public final class RpcServer implements AutoCloseable {
       EventLoops loops,
       RpcOptions options,
       @Nullable Credentials credentials) {
-    this.address = bind;
     this.name = name;
-    this.role = role;
-    this.handler = handler;
     this.loops = loops;
     this.options = options;
     this.credentials = credentials;
     handshakes =
         new HandshakeLimit(
             Math.ceilDiv(options.connections(), HANDSHAKE_SHARE), options.connectTimeout());
-    refusals = new RefusalLog(name);
+    state = new ServerState(bind, name, role, handler, options);
   }
 
   /**
@@ -141,7 +125,7 @@ public final class RpcServer implements AutoCloseable {
 
   /** The bound address, with the actual port if 0 was requested. */
   public InetSocketAddress address() {
-    return address;
+    return state.address();
   }
 
   private void listen() throws AshlarException {
@@ -167,7 +151,7 @@ public final class RpcServer implements AutoCloseable {
                 new ChannelInitializer<>() {
                   @Override
                   protected void initChannel(Channel channel) throws SSLException {
-                    ServerConnection connection = new ServerConnection(RpcServer.this, channel);
+                    ServerConnection connection = new ServerConnection(state, channel);
                     if (credentials == null) {
                       channel.config().setRecvByteBufAllocator(new PayloadAllocator(connection));
                     } else {
@@ -177,92 +161,36 @@ public final class RpcServer implements AutoCloseable {
                         .pipeline()
                         .addLast(
                             new StallGuard(
-                                describe(),
+                                state.describe(),
                                 connection.peer(),
                                 options.stall(),
                                 connection::partial))
                         .addLast(connection);
                   }
                 })
-            .bind(address)
+            .bind(address())
             .awaitUninterruptibly();
     if (!bound.isSuccess()) {
       throw new AshlarException(
           ErrorCode.UNAVAILABLE,
-          name + " cannot listen on " + BindFailure.describe(address, bound.cause()),
+          name + " cannot listen on " + BindFailure.describe(address(), bound.cause()),
           bound.cause());
     }
-    channels.add(bound.channel());
-    address = (InetSocketAddress) bound.channel().localAddress();
-    Exposure.warnIfOpen(name, address, credentials);
+    state.listenOn(bound.channel());
+    Exposure.warnIfOpen(name, address(), credentials);
   }
 
   /** Stops listening and closes all connections, waiting briefly. Later replies are dropped. */
   @Override
   public void close() {
     if (closed.compareAndSet(false, true)) {
-      channels.close().awaitUninterruptibly(CLOSE_MS, TimeUnit.MILLISECONDS);
+      state.closeChannels().awaitUninterruptibly(CLOSE_MS, TimeUnit.MILLISECONDS);
       loops.close();
     }
   }
 
   /** Reports each later request, from its arrival until its reply is ready to be sent. */
   public void observe(OperationObserver requests) {
-    observer = requests;
-  }
-
-  @Nullable OperationObserver observer() {
-    return observer;
-  }
-
-  RefusalLog refusals() {
-    return refusals;
-  }
-
-  Role role() {
-    return role;
-  }
-
-  RpcHandler handler() {
-    return handler;
-  }
-
-  RpcOptions options() {
-    return options;
-  }
-
-  /** The server's name and address, for logs and errors. */
-  String describe() {
-    return name + " at " + address.getHostString() + ":" + address.getPort();
-  }
-
-  /**
-   * Registers a connection and returns whether it is within the limit. Either way it counts until
-   * {@link #forget}.
-   */
-  boolean admit(Channel channel) {
-    channels.add(channel);
-    return connections.incrementAndGet() <= options.connections();
-  }
-
-  void forget(Channel channel) {
-    channels.remove(channel);
-    connections.decrementAndGet();
-  }
-
-  /**
-   * Adds to the bytes that requests hold in memory, over all connections. A negative number
-   * releases them.
-   */
-  void count(long more) {
-    bytes.addAndGet(more);
-  }
-
-  /**
-   * Whether those bytes are below the server's limit. If not, a connection that already holds some
-   * is not read.
-   */
-  boolean hasCapacity() {
-    return bytes.get() < options.bytesPerServer();
+    state.observe(requests);
   }
 }

@@ -2,10 +2,11 @@ package dev.ashlar.protocol.rpc;
 
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
-import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.codec.DecodeException;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.Messages;
+import dev.ashlar.protocol.rpc.ServerRequest.Answer;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.HandshakeLimit;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -22,7 +23,6 @@ import java.net.SocketAddress;
 import java.nio.ByteBuffer;
 import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -34,10 +34,10 @@ import org.slf4j.LoggerFactory;
  * does not read its replies. All state belongs to the event loop; {@link #answer} is thread-safe.
  */
 final class ServerConnection extends FrameReader
-    implements EventLoopQueue.Receiver<ServerConnection.Answer>, TlsGate.Listener {
+    implements EventLoopQueue.Receiver<Answer>, TlsGate.Listener, ServerRequest.Origin {
   private static final Logger LOG = LoggerFactory.getLogger(ServerConnection.class);
 
-  private final RpcServer server;
+  private final ServerState server;
   private final Channel channel;
   private final String peer;
   private final EventLoopQueue<Answer> outbox;
@@ -50,7 +50,7 @@ final class ServerConnection extends FrameReader
   private long bytes;
   private @Nullable ScheduledFuture<?> greetingTimer;
 
-  ServerConnection(RpcServer server, Channel channel) {
+  ServerConnection(ServerState server, Channel channel) {
     this.server = server;
     this.channel = channel;
     SocketAddress remote = channel.remoteAddress();
@@ -58,19 +58,13 @@ final class ServerConnection extends FrameReader
     this.outbox = new EventLoopQueue<>(channel.eventLoop(), this);
   }
 
-  /**
-   * A reply to be sent.
-   *
-   * @param requestBytes the request's payload size, which is released from the limits once the
-   *     reply is sent
-   */
-  record Answer(OutFrame frame, int requestBytes, Consumer<@Nullable Throwable> onSent) {}
-
-  String peer() {
+  @Override
+  public String peer() {
     return peer;
   }
 
-  @Nullable PeerIdentity identity() {
+  @Override
+  public @Nullable PeerIdentity identity() {
     return identity;
   }
 
@@ -119,7 +113,8 @@ final class ServerConnection extends FrameReader
     sendRefusal(ErrorCode.PERMISSION, reason);
   }
 
-  void answer(Answer answer) {
+  @Override
+  public void answer(Answer answer) {
     outbox.add(answer);
   }
 
@@ -201,14 +196,13 @@ final class ServerConnection extends FrameReader
     count(payload.readableBytes());
     Message message;
     try {
-      message = RecordCodec.decodeMessage(ByteBuffer.wrap(header));
+      message = Messages.decode(ByteBuffer.wrap(header));
     } catch (DecodeException e) {
       LOG.warn("{} cannot read a request of {}: {}", server.describe(), peer, e.getMessage());
       int requestBytes = payload.readableBytes();
       payload.release();
       byte[] error =
-          RecordCodec.encodeMessage(
-              new ErrorReply(e.code(), e.getMessage() == null ? "" : e.getMessage()));
+          Messages.encode(new ErrorReply(e.code(), e.getMessage() == null ? "" : e.getMessage()));
       answer(
           new Answer(
               OutFrame.of(Frames.REPLY, id, error), requestBytes, (@Nullable Throwable _) -> {}));
@@ -252,21 +246,21 @@ final class ServerConnection extends FrameReader
     if (!greeted) {
       var _ = channel.write(Greeting.refusing(channel.alloc()), channel.voidPromise());
     }
-    OutFrame.of(Frames.REFUSAL, 0, RecordCodec.encodeMessage(new ErrorReply(code, detail)))
+    OutFrame.of(Frames.REFUSAL, 0, Messages.encode(new ErrorReply(code, detail)))
         .write(channel, channel.newPromise().addListener(ChannelFutureListener.CLOSE));
     channel.flush();
   }
 
   @Override
   public void take(Answer answer) {
-    long memory = answer.frame.memoryBytes();
+    long memory = answer.frame().memoryBytes();
     count(memory);
     ChannelPromise done = channel.newPromise();
     done.addListener((ChannelFuture future) -> sent(answer, memory, future));
     try {
-      answer.frame.write(channel, done);
+      answer.frame().write(channel, done);
     } catch (OutOfMemoryError e) {
-      answer.frame.discard();
+      answer.frame().discard();
       done.setFailure(e);
     }
   }
@@ -278,13 +272,13 @@ final class ServerConnection extends FrameReader
 
   @Override
   public void drop(Answer answer) {
-    answer.frame.discard();
-    answer.onSent.accept(null);
+    answer.frame().discard();
+    answer.onSent().accept(null);
   }
 
   private void sent(Answer answer, long memory, ChannelFuture done) {
     inFlight--;
-    count(-memory - answer.requestBytes);
+    count(-memory - answer.requestBytes());
     if (!done.isSuccess() && channel.isActive()) {
       LOG.warn(
           "{} closed the connection from {}: cannot send a reply: {}",
@@ -294,7 +288,7 @@ final class ServerConnection extends FrameReader
       var _ = channel.close();
     }
     try {
-      answer.onSent.accept(done.isSuccess() ? null : done.cause());
+      answer.onSent().accept(done.isSuccess() ? null : done.cause());
     } catch (RuntimeException e) {
       LOG.error("{} failed after an answer to {} was sent", server.describe(), peer, e);
     }
@@ -360,7 +354,8 @@ final class ServerConnection extends FrameReader
     }
   }
 
-  @Nullable OperationObserver observer() {
+  @Override
+  public @Nullable OperationObserver observer() {
     return server.observer();
   }
 }

@@ -3,10 +3,9 @@ package dev.ashlar.protocol.rpc;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.message.ErrorReply;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.Messages;
 import dev.ashlar.protocol.security.PeerIdentity;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -29,7 +28,26 @@ final class ServerRequest implements RpcRequest {
   private static final ResourceLeakDetector<ServerRequest> LEAKS =
       ResourceLeakDetectorFactory.instance().newResourceLeakDetector(ServerRequest.class);
 
-  private final ServerConnection connection;
+  /**
+   * A reply to be sent.
+   *
+   * @param requestBytes the request's payload size, which is released from the limits once the
+   *     reply is sent
+   */
+  record Answer(OutFrame frame, int requestBytes, Consumer<@Nullable Throwable> onSent) {}
+
+  /** The connection on which a request has arrived. */
+  interface Origin {
+    String peer();
+
+    @Nullable PeerIdentity identity();
+
+    @Nullable OperationObserver observer();
+
+    void answer(Answer answer);
+  }
+
+  private final Origin connection;
   private final long id;
   private final Message message;
   private final ByteBuf payload;
@@ -39,7 +57,7 @@ final class ServerRequest implements RpcRequest {
   private final AtomicBoolean answered = new AtomicBoolean();
   private final @Nullable ResourceLeakTracker<ServerRequest> leak = LEAKS.track(this);
 
-  ServerRequest(ServerConnection connection, long id, Message message, ByteBuf payload) {
+  ServerRequest(Origin connection, long id, Message message, ByteBuf payload) {
     this.connection = connection;
     this.id = id;
     this.message = message;
@@ -124,7 +142,7 @@ final class ServerRequest implements RpcRequest {
       replyPayload.release();
       frame = OutFrame.of(Frames.REPLY, id, encode(tooLarge));
     }
-    connection.answer(new ServerConnection.Answer(frame, payloadBytes, onSent));
+    connection.answer(new Answer(frame, payloadBytes, onSent));
   }
 
   private void report(Message reply, long replyBytes) {
@@ -141,7 +159,7 @@ final class ServerRequest implements RpcRequest {
           operation.getClass().getSimpleName(),
           System.nanoTime() - arrivedNs,
           payloadBytes + replyBytes,
-          reply instanceof Failure error ? error.code().name() : "");
+          reply instanceof ErrorReply error ? error.code().name() : "");
     }
   }
 
@@ -153,14 +171,14 @@ final class ServerRequest implements RpcRequest {
    */
   private byte[] encode(Message reply) {
     try {
-      return RecordCodec.encodeMessage(reply);
+      return Messages.encode(reply);
     } catch (RuntimeException e) {
       LOG.error(
           "The answer to {} of {} cannot be encoded",
           message.getClass().getSimpleName(),
           peer(),
           e);
-      return RecordCodec.encodeMessage(
+      return Messages.encode(
           new ErrorReply(ErrorCode.INTERNAL, "The answer cannot be encoded: see the server's log"));
     }
   }

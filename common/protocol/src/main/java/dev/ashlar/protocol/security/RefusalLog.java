@@ -1,7 +1,7 @@
 package dev.ashlar.protocol.security;
 
+import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.internal.bounded.RateLimitedLog;
-import dev.ashlar.protocol.internal.text.SafeText;
 import org.slf4j.LoggerFactory;
 
 /** Logs the failed authentications of one port at a bounded rate. Thread-safe. */

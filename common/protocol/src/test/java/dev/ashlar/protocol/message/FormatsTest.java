@@ -4,6 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
+import dev.ashlar.protocol.codec.RetiredTags;
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.testing.RandomRecords;
 import dev.ashlar.testing.SourceTree;
 import java.io.IOException;

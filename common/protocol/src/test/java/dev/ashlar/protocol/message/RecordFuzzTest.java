@@ -2,6 +2,9 @@ package dev.ashlar.protocol.message;
 
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.testing.Fuzz;
 import dev.ashlar.testing.RandomRecords;
 import java.nio.ByteBuffer;
@@ -32,7 +35,7 @@ class RecordFuzzTest {
   }
 
   private static Message decode(byte[] bytes) throws DecodeException {
-    return RecordCodec.decodeMessage(ByteBuffer.wrap(bytes));
+    return Messages.decode(ByteBuffer.wrap(bytes));
   }
 
   @Test

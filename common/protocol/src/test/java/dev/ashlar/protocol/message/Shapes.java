@@ -1,16 +1,17 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.Tag;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Test records: older and newer versions of a type, and some with every kind of component. */
-final class Shapes {
+public final class Shapes {
   private Shapes() {}
 
-  record Old(long id, String name) {}
+  public record Old(long id, String name) {}
 
   /** A later version of {@link Old}. */
-  record New(
+  public record New(
       long id,
       String name,
       boolean flag,
@@ -26,16 +27,16 @@ final class Shapes {
       @Nullable String maybe,
       @Nullable Choice choice) {}
 
-  record Inner(long a, String b) {}
+  public record Inner(long a, String b) {}
 
-  record OldOuter(Old inner, List<Old> list, long last) {}
+  public record OldOuter(Old inner, List<Old> list, long last) {}
 
-  record NewOuter(New inner, List<New> list, long last) {}
+  public record NewOuter(New inner, List<New> list, long last) {}
 
-  sealed interface Choice {}
+  public sealed interface Choice {}
 
   @Tag(1)
-  record One(long value) implements Choice {}
+  public record One(long value) implements Choice {}
 
   @Tag(7)
   record Seven() implements Choice {}
@@ -47,23 +48,23 @@ final class Shapes {
   record LaterOne(long value) implements LaterChoice {}
 
   @Tag(8)
-  record Eight() implements LaterChoice {}
+  public record Eight() implements LaterChoice {}
 
-  record HasChoice(long id, Choice choice) {}
+  public record HasChoice(long id, Choice choice) {}
 
-  record Tree(List<Tree> children) {}
+  public record Tree(List<Tree> children) {}
 
-  record Chain(@Nullable Chain next) {}
+  public record Chain(@Nullable Chain next) {}
 
-  record Picky(int value) {
-    Picky {
+  public record Picky(int value) {
+    public Picky {
       if (value != 3) {
         throw new IllegalArgumentException("only 3, not " + value);
       }
     }
   }
 
-  record AllNullable(
+  public record AllNullable(
       @Nullable String text,
       byte @Nullable [] bytes,
       int @Nullable [] ints,
@@ -72,11 +73,11 @@ final class Shapes {
       List<@Nullable String> texts,
       List<Long> longs) {}
 
-  record Empty() {}
+  public record Empty() {}
 
-  record NoEncoding(double value) {}
+  public record NoEncoding(double value) {}
 
-  sealed interface TwiceTagged {}
+  public sealed interface TwiceTagged {}
 
   @Tag(4)
   record First() implements TwiceTagged {}
@@ -84,5 +85,5 @@ final class Shapes {
   @Tag(4)
   record Second() implements TwiceTagged {}
 
-  record Untagged() {}
+  public record Untagged() {}
 }

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.process.PortCheck;
 import dev.ashlar.protocol.message.MasterRequest;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -1,7 +1,7 @@
 package dev.ashlar.protocol.rpc;
 
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.Messages;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -46,7 +46,7 @@ final class RawPeer implements AutoCloseable {
   }
 
   void send(int kind, long id, Message message, byte[] payload) throws IOException {
-    byte[] header = RecordCodec.encodeMessage(message);
+    byte[] header = Messages.encode(message);
     ByteBuffer frame = ByteBuffer.allocate(Frames.PREFIX_BYTES + header.length + payload.length);
     frame
         .putInt(Frames.COUNTED_BYTES + header.length + payload.length)
@@ -66,7 +66,7 @@ final class RawPeer implements AutoCloseable {
     in.readFully(header);
     byte[] payload = new byte[length - Frames.COUNTED_BYTES - header.length];
     in.readFully(payload);
-    return new Frame(kind, id, RecordCodec.decodeMessage(ByteBuffer.wrap(header)), payload);
+    return new Frame(kind, id, Messages.decode(ByteBuffer.wrap(header)), payload);
   }
 
   /** Waits until the peer closes the connection, and discards any remaining input. */

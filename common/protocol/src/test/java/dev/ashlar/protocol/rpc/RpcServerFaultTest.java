@@ -10,6 +10,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.Messages;
 import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -189,8 +190,7 @@ class RpcServerFaultTest {
       RawPeer.Frame answer;
       peer.greet(Frames.VERSION, 0);
       peer.greeting();
-      byte[] header =
-          dev.ashlar.protocol.message.RecordCodec.encodeMessage(new MasterRequest.ReadLink(3));
+      byte[] header = Messages.encode(new MasterRequest.ReadLink(3));
       try (var out = new java.io.DataOutputStream(bytes)) {
         out.writeInt(Frames.COUNTED_BYTES + header.length + 2);
         out.writeByte(Frames.REQUEST);

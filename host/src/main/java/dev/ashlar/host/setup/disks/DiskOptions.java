@@ -7,7 +7,7 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.config.Setting;
 import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.host.setup.machine.Host;
-import dev.ashlar.protocol.internal.text.SafeText;
+import dev.ashlar.protocol.SafeText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,7 +4,7 @@ import dev.ashlar.cli.Description;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.volume.inspection.VolumeDiff;
 import java.util.List;

@@ -50,7 +50,7 @@ record FileView(
     static Node of(String name, Attr attr) {
       return new Node(
           name,
-          NodeType.of(attr).name().toLowerCase(Locale.ROOT),
+          attr.nodeType().name().toLowerCase(Locale.ROOT),
           attr.size(),
           attr.policy(),
           attr.mode() & ~NodeType.MASK,
@@ -99,7 +99,7 @@ record FileView(
         Node.of(path, attr),
         false,
         attr.isDirectory() ? list(fs::lookup, fs::readdir, attr.inode(), from) : null,
-        NodeType.of(attr) == NodeType.FILE ? locate(fs, attr, offset) : null,
+        attr.nodeType() == NodeType.FILE ? locate(fs, attr, offset) : null,
         attr.type() == FileType.SYMLINK ? fs.readlink(attr.inode()) : null);
   }
 

@@ -5,7 +5,7 @@ import dev.ashlar.monitor.cluster.ClusterReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.health.PolicyMargin;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorRequest;

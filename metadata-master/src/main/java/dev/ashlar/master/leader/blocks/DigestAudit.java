@@ -5,7 +5,7 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.DigestRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.ErrorReply;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -64,7 +64,7 @@ public final class DigestAudit {
         metadata
             .propose(new LogCommand.ComputeDigests(group, ROWS_PER_COMMAND))
             .thenAccept(reply -> {
-              if (reply instanceof Failure error) {
+              if (reply instanceof ErrorReply error) {
                 LOG.warn("Audit of placement group {}: {}", group, error.detail());
               }
             });

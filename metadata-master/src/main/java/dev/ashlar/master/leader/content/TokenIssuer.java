@@ -7,6 +7,7 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.TokenSigner;
 import dev.ashlar.protocol.access.RangeGrant;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.Range;
@@ -103,7 +104,8 @@ public final class TokenIssuer {
       token =
           shared.narrow(
               p.token(),
-              new RangeGrant(chunk.policy(), p.storedLength(), merged, p.blocks(), roots));
+              RecordCodec.encode(
+                  new RangeGrant(chunk.policy(), p.storedLength(), merged, p.blocks(), roots)));
     }
     return new ExtentReply.Chunk(
         chunk.policy(),
@@ -111,7 +113,7 @@ public final class TokenIssuer {
             p.index(),
             p.chunk(),
             p.version(),
-            p.base(),
+            p.lostBlocks(),
             p.storedLength(),
             p.validLength(),
             p.group(),

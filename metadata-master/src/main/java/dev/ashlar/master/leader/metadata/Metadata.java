@@ -17,14 +17,14 @@ import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.Messages;
 import dev.ashlar.protocol.message.ObjectCommand;
-import dev.ashlar.protocol.message.RecordCodec;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -206,19 +206,19 @@ public final class Metadata {
 
   private static Message decode(byte[] reply) {
     try {
-      return RecordCodec.decodeMessage(ByteBuffer.wrap(reply));
+      return Messages.decode(ByteBuffer.wrap(reply));
     } catch (DecodeException e) {
       throw new CompletionException(e);
     }
   }
 
   /**
-   * Proposes a command and waits for its reply; a Failure becomes an exception. Must not be called
-   * on a replicator thread or a network thread.
+   * Proposes a command and waits for its reply; a ErrorReply becomes an exception. Must not be
+   * called on a replicator thread or a network thread.
    */
   public Message proposeAndWait(LogCommand command) throws AshlarException {
     Message reply = await(propose(command));
-    if (reply instanceof Failure e) {
+    if (reply instanceof ErrorReply e) {
       throw e.exception();
     }
     return reply;

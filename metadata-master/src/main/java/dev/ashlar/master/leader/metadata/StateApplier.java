@@ -7,8 +7,9 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
+import dev.ashlar.protocol.message.Messages;
 
 /** Decodes log commands for the {@link MetadataState} and encodes its replies. */
 public record StateApplier(MetadataState state) implements LogApplier {
@@ -16,7 +17,7 @@ public record StateApplier(MetadataState state) implements LogApplier {
   @Override
   public byte[] apply(WriteTxn txn, long timeNs, byte[] command) {
     try {
-      return RecordCodec.encodeMessage(
+      return Messages.encode(
           state.apply(txn, RecordCodec.decodeTagged(LogCommand.class, command), timeNs));
     } catch (DecodeException e) {
       throw new IllegalStateException(

@@ -113,7 +113,7 @@ public record AttributeRules(Changes c, Caller caller, Permissions permissions) 
     boolean shared =
         row.attr().isDirectory()
             ? (row.attr().mode() & Mode.STICKY) != 0
-            : NodeType.of(row.attr()) != NodeType.FILE;
+            : row.attr().nodeType() != NodeType.FILE;
     if (system || shared || isS3Setting(name, "acl") || isS3Setting(name, "versioning")) {
       permissions.requireOwnerToChange(row, "change this attribute");
     }

@@ -9,8 +9,8 @@ import dev.ashlar.master.state.tree.StoreNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
-import dev.ashlar.protocol.internal.names.ReservedNames;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.ReservedNames;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ObjectVersion;
@@ -122,7 +122,7 @@ public record EntryRules(Tables t, Caller caller, Permissions permissions) {
   /** Follows Linux with fs.protected_hardlinks, so nobody can keep another user's file alive. */
   public void hardLink(Command.HardLink m) {
     InodeRow source = permissions.visible(m.inode());
-    NodeType type = NodeType.of(source.attr());
+    NodeType type = source.attr().nodeType();
     if (type != NodeType.FILE
         || permissions.losesSetId(source.attr())
         || !permissions.allows(m.inode(), Mode.READ | Mode.WRITE)) {
@@ -140,7 +140,7 @@ public record EntryRules(Tables t, Caller caller, Permissions permissions) {
     if (victim == null) {
       return;
     }
-    modify(parent, name, NodeType.of(victim.attr()));
+    modify(parent, name, victim.attr().nodeType());
     InodeRow directory = Inodes.directory(t, parent);
     if ((directory.attr().mode() & Mode.STICKY) != 0 && !permissions.owns(directory)) {
       permissions.requireOwner(victim, "remove it from a sticky directory");
@@ -162,7 +162,7 @@ public record EntryRules(Tables t, Caller caller, Permissions permissions) {
   }
 
   private void move(InodeRow moved, long parent, String name) {
-    modify(parent, name, NodeType.of(moved.attr()));
+    modify(parent, name, moved.attr().nodeType());
     requireOwnerForVolume(moved, parent, name);
     requireSameStore(moved.attr().inode(), parent, name);
     if (moved.attr().isDirectory() && moved.parent() != parent) {

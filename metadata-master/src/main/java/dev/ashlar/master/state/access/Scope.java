@@ -3,7 +3,7 @@ package dev.ashlar.master.state.access;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongSupplier;

@@ -16,7 +16,6 @@ import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.names.OutgrownPolicies;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -112,7 +111,7 @@ public final class ExtentCommands {
     InodeRow file = Inodes.file(c, m.inode());
     Attr old = file.attr();
     String policy = Inodes.requestedPolicy(c, m.policy()).toString();
-    if (NodeType.of(old).isSpecial() || !noteChoice(m, old) || policy.equals(old.policy())) {
+    if (old.nodeType().isSpecial() || !noteChoice(m, old) || policy.equals(old.policy())) {
       return new MasterReply.AttrReply(old);
     }
     leases.requireIdle(m.inode());

@@ -324,7 +324,7 @@ public final class FileNamer {
     for (String missing : parents.missing) {
       directory =
           mkdir(
-              new Command.Mkdir(directory, missing, name.directoryPermissions(), uid, gid),
+              new Command.Mkdir(directory, missing, name.directoryMode(), uid, gid),
               name.isObject());
     }
     return directory;

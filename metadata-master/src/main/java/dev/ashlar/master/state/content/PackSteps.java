@@ -9,12 +9,12 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.CommitFiles.File;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.PackedOutcome;
 import dev.ashlar.protocol.message.PosixReply;
@@ -69,9 +69,10 @@ public record PackSteps(Changes c, DirectoryEntries names, long client) {
         }
       } catch (Refusal refusal) {
         reasons[outcomes.size()] = refusal.reply().reasonNumber();
+        ErrorReply error = stepwise ? shortened(refusal.reply()) : refusal.reply();
         outcomes.add(
             new PackedOutcome(
-                null, stepwise ? shortened(refusal.reply()) : refusal.reply().withoutReason()));
+                null, c.has(FeatureLevel.TYPED_OUTCOMES) ? error : error.withoutReason()));
       }
       if (metered || i == pack.files().size() - 1) {
         ChangeLog.recordPack(c, client, modified, names.takeChanges());
@@ -92,7 +93,7 @@ public record PackSteps(Changes c, DirectoryEntries names, long client) {
   }
 
   /** Shortens an error, because every step stores all outcomes again and paths can be long. */
-  private static ErrorReply shortened(Failure refusal) {
+  private static ErrorReply shortened(ErrorReply refusal) {
     String detail = refusal.detail();
     if (detail.codePointCount(0, detail.length()) > 2 * KEPT_CHARACTERS) {
       detail =
@@ -100,7 +101,7 @@ public record PackSteps(Changes c, DirectoryEntries names, long client) {
               + "..."
               + detail.substring(detail.offsetByCodePoints(detail.length(), -KEPT_CHARACTERS));
     }
-    return new ErrorReply(refusal.code(), detail);
+    return new ErrorReply(refusal.code(), detail, refusal.reasonNumber(), refusal.argument());
   }
 
   private void suspend(Continuation.CommitPack pack, int next, FilesCommitted done) {

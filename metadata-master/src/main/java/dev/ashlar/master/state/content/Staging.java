@@ -118,7 +118,8 @@ public final class Staging {
         index,
         row.chunk(),
         row.version(),
-        row.base(),
+        row.base(), // 0, except in the replies to the oldest entries, where this field had that
+        // meaning
         storedLength,
         validLength,
         row.group(),

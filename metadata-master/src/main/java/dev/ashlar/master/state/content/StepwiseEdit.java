@@ -27,9 +27,9 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import java.util.EnumSet;
@@ -136,7 +136,7 @@ public final class StepwiseEdit {
     }
     c.delete(Table.EDITED_FILES.key(inode));
     c.delete(Table.PINNED_MAPS.key(source, inode));
-    boolean published = !(reply instanceof Failure);
+    boolean published = !(reply instanceof ErrorReply);
     if ((published && isCommit()) || c.lease(inode) == null) {
       leases.dropPendingEdits(inode);
     }

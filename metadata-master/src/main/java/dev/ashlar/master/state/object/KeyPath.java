@@ -74,7 +74,7 @@ public record KeyPath(List<String> names, List<InodeRow> rows, boolean wantsDire
   }
 
   public static boolean isRegularFile(Attr attr) {
-    return attr.type() == FileType.FILE && NodeType.of(attr) == NodeType.FILE;
+    return attr.type() == FileType.FILE && attr.nodeType() == NodeType.FILE;
   }
 
   public static boolean hasDigest(Tables t, long inode) {

@@ -94,7 +94,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       inode =
           namer.mkdir(
               new Command.Mkdir(
-                  parent, name.name(), name.directoryPermissions(), owner.uid(), owner.gid()),
+                  parent, name.name(), name.directoryMode(), owner.uid(), owner.gid()),
               name.isObject());
     } else {
       inode = existing.inode();

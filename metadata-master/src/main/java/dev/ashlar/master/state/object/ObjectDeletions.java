@@ -153,7 +153,8 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
         new Name(
             path.bucket(),
             directories,
-            0755 | Name.IMPLICIT,
+            0755,
+            true,
             path.names().getLast(),
             CommitFiles.Condition.ABSENT,
             List.of());

@@ -3,8 +3,8 @@ package dev.ashlar.master.state.table;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.store.StoreException;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
 import java.nio.ByteBuffer;
 
 /**

@@ -2,10 +2,10 @@ package dev.ashlar.master.state.table;
 
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.Tag;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -1,9 +1,10 @@
 package dev.ashlar.master.state.table;
 
 import dev.ashlar.master.store.StoreException;
-import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.Messages;
 
 /**
  * Encodes and decodes the values in the store. A value that cannot be decoded means that the store
@@ -30,12 +31,12 @@ public final class Encoding {
   }
 
   public static byte[] encodeMessage(Message message) {
-    return RecordCodec.encodeMessage(message);
+    return Messages.encode(message);
   }
 
   public static Message decodeMessage(byte[] bytes) {
     try {
-      return RecordCodec.decodeMessage(bytes);
+      return Messages.decode(bytes);
     } catch (DecodeException e) {
       throw new StoreException(
           "The metadata store holds a reply that cannot be read: " + e.getMessage(), e);

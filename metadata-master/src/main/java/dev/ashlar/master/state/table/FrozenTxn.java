@@ -3,7 +3,7 @@ package dev.ashlar.master.state.table;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.ReadTxn.Visitor;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import java.util.Arrays;
 import java.util.List;

@@ -7,7 +7,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
-import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -76,7 +75,7 @@ public final class Inodes {
   /** Like {@link #file}, but refuses special files, which only read as empty ones. */
   public static InodeRow writableFile(Tables t, long inode) {
     InodeRow row = file(t, inode);
-    if (NodeType.of(row.attr()).isSpecial()) {
+    if (row.attr().nodeType().isSpecial()) {
       throw new Refusal(
           ErrorCode.INVALID, path(t, inode) + ": is a special file, which has no content");
     }

@@ -3,7 +3,7 @@ package dev.ashlar.master.state.table;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.message.TypedError;
+import dev.ashlar.protocol.message.ErrorReply;
 import java.util.function.Supplier;
 
 /**
@@ -50,8 +50,8 @@ public final class Refusal extends RuntimeException {
             + " is no longer available: open the file again");
   }
 
-  public TypedError reply() {
-    return new TypedError(code, String.valueOf(getMessage()), reason, argument);
+  public ErrorReply reply() {
+    return new ErrorReply(code, String.valueOf(getMessage()), reason, argument);
   }
 
   public AshlarException exception() {

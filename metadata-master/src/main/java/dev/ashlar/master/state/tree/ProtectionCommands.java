@@ -15,7 +15,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.TreeCommand;

@@ -19,7 +19,7 @@ import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;

@@ -5,7 +5,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.message.SiteJob;
 import java.util.List;
 

@@ -8,7 +8,6 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.SiteJob;
@@ -47,7 +46,7 @@ public record SnapshotSets(Changes c, Function<Command, Message> execute) {
     }
     // A directory's snapshot contains none of the rows that the same entry still buffers.
     for (Command part : Stream.concat(m.directories().stream(), m.volumes().stream()).toList()) {
-      if (execute.apply(part) instanceof Failure failure) {
+      if (execute.apply(part) instanceof ErrorReply failure) {
         throw new Refusal(failure.code(), failure.detail());
       }
     }

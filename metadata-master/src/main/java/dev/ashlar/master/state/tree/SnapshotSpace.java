@@ -13,7 +13,7 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.names.ReservedNames;
+import dev.ashlar.protocol.internal.volume.ReservedNames;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;

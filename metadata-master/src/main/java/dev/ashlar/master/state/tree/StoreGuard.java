@@ -10,7 +10,7 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.access.Caller;
-import dev.ashlar.protocol.internal.names.ReservedNames;
+import dev.ashlar.protocol.internal.volume.ReservedNames;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.JournalCommand;

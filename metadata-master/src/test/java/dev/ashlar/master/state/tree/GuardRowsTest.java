@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.MaxLock;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.message.SecurityReply;
 import java.util.HexFormat;
 import org.junit.jupiter.api.Test;

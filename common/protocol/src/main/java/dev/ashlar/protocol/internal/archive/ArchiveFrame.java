@@ -1,8 +1,8 @@
 package dev.ashlar.protocol.internal.archive;
 
 import dev.ashlar.protocol.Checksums;
-import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;

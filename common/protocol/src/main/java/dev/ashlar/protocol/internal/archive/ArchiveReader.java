@@ -2,7 +2,7 @@ package dev.ashlar.protocol.internal.archive;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.codec.DecodeException;
 import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
 import dev.ashlar.protocol.message.RecoveryReply.BackupPage;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package dev.ashlar.protocol.internal.event;
 
+import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.internal.health.HealthReason;
-import dev.ashlar.protocol.internal.text.SafeText;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.Locale;

@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.internal.names;
 
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;

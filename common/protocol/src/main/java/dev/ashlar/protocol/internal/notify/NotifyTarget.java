@@ -1,6 +1,6 @@
 package dev.ashlar.protocol.internal.notify;
 
-import dev.ashlar.protocol.internal.text.SafeText;
+import dev.ashlar.protocol.SafeText;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.util.Locale;

@@ -1,6 +1,6 @@
 package dev.ashlar.protocol.internal.process;
 
-import dev.ashlar.protocol.internal.text.SafeText;
+import dev.ashlar.protocol.SafeText;
 import java.time.Duration;
 
 /**

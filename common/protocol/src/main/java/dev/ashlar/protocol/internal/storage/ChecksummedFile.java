@@ -2,7 +2,7 @@ package dev.ashlar.protocol.internal.storage;
 
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.protocol.Checksums;
-import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.codec.RecordCodec;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

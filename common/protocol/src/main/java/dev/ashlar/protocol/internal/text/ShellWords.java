@@ -2,6 +2,7 @@ package dev.ashlar.protocol.internal.text;
 
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.SafeText;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.regex.Pattern;

@@ -1,4 +1,4 @@
-package dev.ashlar.protocol.message;
+package dev.ashlar.protocol.codec;
 
 import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;

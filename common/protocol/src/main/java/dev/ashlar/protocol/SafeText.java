@@ -1,4 +1,4 @@
-package dev.ashlar.protocol.internal.text;
+package dev.ashlar.protocol;
 
 /**
  * Makes text from users safe for a log or a message. Such text, for example a file's name, could

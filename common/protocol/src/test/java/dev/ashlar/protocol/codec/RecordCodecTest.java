@@ -1,4 +1,4 @@
-package dev.ashlar.protocol.message;
+package dev.ashlar.protocol.codec;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -9,6 +9,16 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.ChunkReply;
+import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.Messages;
+import dev.ashlar.protocol.message.Shapes;
 import dev.ashlar.testing.RandomRecords;
 import dev.ashlar.testing.Seed;
 import io.netty.buffer.ByteBufUtil;
@@ -27,8 +37,7 @@ class RecordCodecTest {
     for (Class<?> type : RandomRecords.members(Message.class)) {
       for (int i = 0; i < 50; i++) {
         Message message = (Message) records.record(type);
-        Message back =
-            RecordCodec.decodeMessage(ByteBuffer.wrap(RecordCodec.encodeMessage(message)));
+        Message back = Messages.decode(ByteBuffer.wrap(Messages.encode(message)));
         assertTrue(
             RandomRecords.same(message, back),
             () -> message + " came back as " + back + ", seed " + seed);
@@ -172,10 +181,9 @@ class RecordCodecTest {
                 Shapes.Choice.class, RecordCodec.encodeTagged(new Shapes.Eight())));
     assertCode(
         ErrorCode.UNSUPPORTED_VERSION,
-        () -> RecordCodec.decodeMessage(ByteBuffer.wrap(new byte[] {1, 3, 127, 1, 65})));
+        () -> Messages.decode(ByteBuffer.wrap(new byte[] {1, 3, 127, 1, 65})));
     assertCode(
-        ErrorCode.UNSUPPORTED_VERSION,
-        () -> RecordCodec.decodeMessage(ByteBuffer.wrap(new byte[] {0, 0})));
+        ErrorCode.UNSUPPORTED_VERSION, () -> Messages.decode(ByteBuffer.wrap(new byte[] {0, 0})));
   }
 
   @Test
@@ -286,7 +294,7 @@ class RecordCodecTest {
   }
 
   private static void assertGolden(String hex, Message message) {
-    byte[] bytes = RecordCodec.encodeMessage(message);
+    byte[] bytes = Messages.encode(message);
     assertArrayEquals(hex(hex), bytes, () -> message + " is now " + ByteBufUtil.hexDump(bytes));
   }
 

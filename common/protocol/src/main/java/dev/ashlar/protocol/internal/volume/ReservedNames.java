@@ -1,4 +1,4 @@
-package dev.ashlar.protocol.internal.names;
+package dev.ashlar.protocol.internal.volume;
 
 import java.util.Optional;
 import java.util.regex.Matcher;

@@ -1,4 +1,4 @@
-package dev.ashlar.protocol.message;
+package dev.ashlar.protocol.codec;
 
 import java.lang.annotation.ElementType;
 import java.lang.annotation.Retention;

@@ -1,10 +1,9 @@
-package dev.ashlar.protocol.internal.process;
+package dev.ashlar.protocol.rpc;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorRequest;
-import dev.ashlar.protocol.rpc.RpcSender;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;

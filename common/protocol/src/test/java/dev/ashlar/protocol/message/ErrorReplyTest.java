@@ -7,43 +7,49 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.codec.DecodeException;
 import java.io.IOException;
 import java.util.HexFormat;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Machine-readable error reasons, and their compatibility with released versions. */
-class TypedErrorTest {
-  private static AshlarException received(Failure sent) throws DecodeException {
-    return ((Failure) RecordCodec.decodeMessage(RecordCodec.encodeMessage(sent))).exception();
+/** The reasons of errors. */
+class ErrorReplyTest {
+  private static AshlarException received(ErrorReply sent) throws DecodeException {
+    return ((ErrorReply) Messages.decode(Messages.encode(sent))).exception();
   }
 
   @Test
-  void releasedClientsReadCodeAndText() throws DecodeException {
+  void reasonIsEncodedOnlyIfOneWasGiven() throws DecodeException {
     byte[] bytes =
-        RecordCodec.encodeMessage(
-            new TypedError(ErrorCode.NOT_FOUND, "x", ErrorReason.NO_SUCH_INODE, "7"));
+        Messages.encode(new ErrorReply(ErrorCode.NOT_FOUND, "x", ErrorReason.NO_SUCH_INODE, "7"));
     assertEquals("01060501781001" + "37", HexFormat.of().formatHex(bytes));
     assertEquals(
-        new ErrorReply(ErrorCode.NOT_FOUND, "x"), RecordCodec.decodeTagged(Message.class, bytes));
+        "0103050178",
+        HexFormat.of().formatHex(Messages.encode(new ErrorReply(ErrorCode.NOT_FOUND, "x"))));
+    assertEquals(
+        "01050501780200",
+        HexFormat.of()
+            .formatHex(
+                Messages.encode(new ErrorReply(ErrorCode.NOT_FOUND, "x", ErrorReason.NONE, ""))));
   }
 
   @Test
   void reasonDoesNotDependOnTheText() throws DecodeException {
     AshlarException reworded =
-        received(new TypedError(ErrorCode.NO_SPACE, "/a: full", ErrorReason.QUOTA_EXCEEDED, ""));
+        received(new ErrorReply(ErrorCode.NO_SPACE, "/a: full", ErrorReason.QUOTA_EXCEEDED, ""));
     AshlarException wrapped = new AshlarException(reworded.code(), "put failed", reworded);
     assertEquals(ErrorReason.QUOTA_EXCEEDED, wrapped.reason());
-    assertTrue(ErrorReason.QUOTA_EXCEEDED.isCauseOf(new IOException(wrapped)));
-    TypedError lookalike =
-        new TypedError(ErrorCode.NO_SPACE, ErrorReply.QUOTA_EXCEEDED, ErrorReason.NONE, "");
+    assertTrue(AshlarException.hasReason(new IOException(wrapped), ErrorReason.QUOTA_EXCEEDED));
+    ErrorReply lookalike =
+        new ErrorReply(ErrorCode.NO_SPACE, ErrorReply.QUOTA_EXCEEDED, ErrorReason.NONE, "");
     assertEquals(ErrorReason.NONE, received(lookalike).reason());
   }
 
   @Test
   void unknownReasonReadsAsNone() throws DecodeException {
-    assertEquals(ErrorReason.NONE, received(new TypedError(ErrorCode.RETRY, "", 99, "")).reason());
+    assertEquals(ErrorReason.NONE, received(new ErrorReply(ErrorCode.RETRY, "", 99, "")).reason());
   }
 
   @Test
@@ -57,16 +63,11 @@ class TypedErrorTest {
 
   @ParameterizedTest
   @CsvSource({
-    "RETRY, A large change is being applied to inode 5, IN_PROGRESS, ''",
-    "NO_SPACE, Disk quota exceeded: /a has 1 of its 1 bytes, QUOTA_EXCEEDED, ''",
-    "PERMISSION, A snapshot is read-only: copy the files, READ_ONLY_SNAPSHOT, ''",
-    "UNAVAILABLE, Writes are only possible with the narrower code rs-2-1: x, NARROW_CODE, rs-2-1",
-    "CONFLICT, Chunk 12: only 1 good blocks, CHUNK_REJECTED, 12",
     "NOT_FOUND, inode 9: no such file or directory, NO_SUCH_INODE, 9",
     "NOT_FOUND, inode 9: no such file or directory: no such object, NO_SUCH_NAME, ''",
     "EXISTS, Disk quota exceeded: already exists, NONE, ''"
   })
-  void messagesOfReleasedMastersKeepTheirMeaning(
+  void previousReleaseSaysInItsMessageWhatIsMissing(
       ErrorCode code, String text, ErrorReason reason, String argument) throws DecodeException {
     AshlarException e = received(new ErrorReply(code, text));
     assertEquals(reason, e.reason());

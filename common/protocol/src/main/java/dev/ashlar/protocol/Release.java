@@ -1,6 +1,4 @@
-package dev.ashlar.protocol.internal.process;
-
-import dev.ashlar.protocol.internal.text.SafeText;
+package dev.ashlar.protocol;
 
 /** The release of this program, and of its peers. */
 public final class Release {

@@ -1,7 +1,6 @@
-package dev.ashlar.protocol.message;
+package dev.ashlar.protocol.codec;
 
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.codec.Encodings;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 
@@ -21,8 +20,6 @@ import java.nio.ByteBuffer;
  * Thread-safe.
  */
 public final class RecordCodec {
-  /** The tag of {@link ErrorReply}, which {@link TypedError} shares. */
-  private static final byte ERROR_TAG = 1;
 
   private RecordCodec() {}
 
@@ -63,31 +60,6 @@ public final class RecordCodec {
   public static <S> S decodeTagged(Class<S> sealedType, byte[] bytes) throws DecodeException {
     ByteBuffer in = ByteBuffer.wrap(bytes);
     return whole(decodeTagged(sealedType, in), in);
-  }
-
-  public static byte[] encodeMessage(Message message) {
-    if (message instanceof TypedError error) {
-      byte[] record = encode(error);
-      return ByteBuffer.allocate(1 + record.length).put(ERROR_TAG).put(record).array();
-    }
-    return Encodings.tagged(message);
-  }
-
-  /** Reads bytes that hold one message and nothing else. */
-  public static Message decodeMessage(byte[] bytes) throws DecodeException {
-    ByteBuffer in = ByteBuffer.wrap(bytes);
-    return whole(decodeMessage(in), in);
-  }
-
-  /** Reads one message and advances {@code in} past it. */
-  public static Message decodeMessage(ByteBuffer in) throws DecodeException {
-    if (in.hasRemaining() && in.get(in.position()) == ERROR_TAG) {
-      int start = in.position() + 1;
-      TypedError error = decode(TypedError.class, in.position(start));
-      ErrorReply plain = error.withoutReason();
-      return in.position() - start == encode(plain).length ? plain : error;
-    }
-    return decodeTagged(Message.class, in);
   }
 
   private static <T> T whole(T record, ByteBuffer in) throws DecodeException {
