@@ -7,7 +7,8 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>protocol</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>cli</artifactId></dependency>
-    <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-core</artifactId></dependency>
+    <dependency><groupId>tools.jackson.core</groupId><artifactId>jackson-core</artifactId></dependency>
+    <dependency><groupId>tools.jackson.jr</groupId><artifactId>jackson-jr-objects</artifactId></dependency>
     <dependency><groupId>com.dynatrace.hash4j</groupId><artifactId>hash4j</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
   </dependencies>

@@ -1,23 +1,21 @@
 package dev.ashlar.s3.auth;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
-import java.io.IOException;
 import java.time.DateTimeException;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.jr.ob.JSON;
 
 /**
  * The limits that remain to be checked once a form's fields match its policy.
@@ -25,7 +23,6 @@ import java.util.Set;
  * @param key the access key that signed the policy
  */
 public record PostPolicy(ObjectReply.Authenticated key, long minBytes, long maxBytes) {
-  private static final JsonFactory JSON = new JsonFactory();
 
   private record Document(Instant expiration, List<List<String>> conditions) {}
 
@@ -74,43 +71,30 @@ public record PostPolicy(ObjectReply.Authenticated key, long minBytes, long maxB
   }
 
   private static Document parse(String policy) throws S3Exception {
-    try (JsonParser json = JSON.createParser(Base64.getMimeDecoder().decode(policy))) {
-      Instant expiration = null;
-      List<List<String>> conditions = List.of();
-      json.nextToken();
-      for (String name = json.nextFieldName(); name != null; name = json.nextFieldName()) {
-        json.nextToken();
-        switch (name) {
-          case "expiration" -> expiration = Instant.parse(json.getText());
-          case "conditions" -> conditions = conditions(json);
-          default -> throw new IOException("'" + name + "' is unknown");
-        }
+    try {
+      if (JSON.std.anyFrom(Base64.getMimeDecoder().decode(policy)) instanceof Map<?, ?> fields
+          && fields.keySet().equals(Set.of("expiration", "conditions"))
+          && fields.get("conditions") instanceof List<?> conditions
+          && !conditions.isEmpty()) {
+        return new Document(
+            Instant.parse(String.valueOf(fields.get("expiration"))),
+            conditions.stream().map(PostPolicy::words).toList());
       }
-      if (expiration == null || conditions.isEmpty()) {
-        throw new IOException("it needs 'expiration' and 'conditions'");
-      }
-      return new Document(expiration, conditions);
-    } catch (IOException | IllegalArgumentException | DateTimeException e) {
+    } catch (JacksonException | IllegalArgumentException | DateTimeException e) {
       throw S3Error.INVALID_POLICY_DOCUMENT.because("The policy is invalid: " + e.getMessage(), e);
     }
+    throw S3Error.INVALID_POLICY_DOCUMENT.because(
+        "The policy is invalid: it needs 'expiration' and 'conditions', and can have nothing else");
   }
 
-  /** Turns {@code {"a": "b"}} into {@code ["eq", "$a", "b"]}. */
-  private static List<List<String>> conditions(JsonParser json) throws IOException {
-    List<List<String>> conditions = new ArrayList<>();
-    while (json.nextToken() != JsonToken.END_ARRAY) {
-      if (!json.currentToken().isStructStart()) {
-        throw new IOException("a condition must be an array or an object");
-      }
-      List<String> words = new ArrayList<>();
-      while (!json.nextToken().isStructEnd()) {
-        words.addAll(
-            json.hasToken(JsonToken.FIELD_NAME)
-                ? List.of("eq", "$" + json.getText())
-                : List.of(json.getText()));
-      }
-      conditions.add(words);
+  /** Turns {@code {"a": "b"}} into {@code ["eq", "$a", "b"]}. The caller refuses other shapes. */
+  private static List<String> words(@Nullable Object condition) {
+    if (condition instanceof Map<?, ?> fields && fields.size() == 1) {
+      Map.Entry<?, ?> field = fields.entrySet().iterator().next();
+      return List.of("eq", "$" + field.getKey(), String.valueOf(field.getValue()));
     }
-    return conditions;
+    return condition instanceof List<?> items
+        ? items.stream().map(String::valueOf).toList()
+        : List.of(String.valueOf(condition));
   }
 }

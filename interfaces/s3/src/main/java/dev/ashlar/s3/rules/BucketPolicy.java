@@ -1,23 +1,24 @@
 package dev.ashlar.s3.rules;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.core.StreamReadFeature;
 import dev.ashlar.s3.wire.LeadingSlashes;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
 import java.io.ByteArrayOutputStream;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.StreamReadFeature;
+import tools.jackson.core.TokenStreamLocation;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.jr.ob.JSON;
 
 /**
  * What a bucket's policy allows everyone. It can have nothing else, so no statement is ignored.
@@ -26,11 +27,18 @@ import org.jspecify.annotations.Nullable;
  *     They may end with an asterisk
  */
 public record BucketPolicy(Map<PolicyAction, List<String>> patterns) {
-  private static final JsonFactory JSON =
-      JsonFactory.builder().enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION).build();
+  private static final int MAX_DEPTH = 8;
+  private static final JSON MAPPER =
+      JSON.builder(
+              JsonFactory.builder()
+                  .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
+                  .streamReadConstraints(
+                      StreamReadConstraints.builder().maxNestingDepth(MAX_DEPTH).build())
+                  .build())
+          .enable(JSON.Feature.USE_BIG_DECIMAL_FOR_FLOATS)
+          .build();
   private static final BucketPolicy NONE = new BucketPolicy(Map.of());
   private static final Pattern KEYS = Pattern.compile("(?!.*\\$\\{)[^*?]*\\*?", Pattern.DOTALL);
-  private static final int MAX_DEPTH = 8;
   private static final String ARN = "arn:aws:s3:::";
 
   /** Users can write the attribute, so a policy that is not valid allows nothing. */
@@ -63,20 +71,15 @@ public record BucketPolicy(Map<PolicyAction, List<String>> patterns) {
   private static BucketPolicy parse(byte[] document, String bucket, boolean isNew)
       throws S3Exception {
     Object root;
-    try (JsonParser json = JSON.createParser(document)) {
-      json.nextToken();
-      root = read(json, 0);
+    try (JsonParser json = MAPPER.createParser(document)) {
+      root = MAPPER.anyFrom(json);
       require(json.nextToken() == null, "text follows its end");
-    } catch (S3Exception e) {
-      throw e;
-    } catch (IOException e) {
+    } catch (JacksonException e) {
+      TokenStreamLocation at = e.getLocation();
       String position =
-          e instanceof JsonProcessingException json && json.getLocation() != null
-              ? " at line "
-                  + json.getLocation().getLineNr()
-                  + ", column "
-                  + json.getLocation().getColumnNr()
-              : "";
+          at == null || at.getLineNr() < 1
+              ? ""
+              : " at line " + at.getLineNr() + ", column " + at.getColumnNr();
       throw S3Error.MALFORMED_POLICY.because("The policy is not valid JSON" + position, e);
     }
     Map<PolicyAction, List<String>> patterns = new EnumMap<>(PolicyAction.class);
@@ -91,11 +94,11 @@ public record BucketPolicy(Map<PolicyAction, List<String>> patterns) {
               .equals(List.of("*")),
           "its principal is not *");
       List<PolicyAction> actions = actions(statement.get("Action"));
-      Object condition = statement.get("Condition");
+      boolean conditional = statement.containsKey("Condition");
       require(
-          condition == null || actions.stream().allMatch(PolicyAction::lists),
+          !conditional || actions.stream().allMatch(PolicyAction::lists),
           "only s3:ListBucket and s3:ListBucketVersions can have a condition");
-      List<String> prefixes = condition == null ? List.of("*") : prefixes(condition);
+      List<String> prefixes = conditional ? prefixes(statement.get("Condition")) : List.of("*");
       List<String> resources = texts(statement.get("Resource"));
       for (PolicyAction action : isNew ? actions : List.<PolicyAction>of()) {
         boolean onBucket = action.isOnBucket();
@@ -136,15 +139,15 @@ public record BucketPolicy(Map<PolicyAction, List<String>> patterns) {
    * Drops the {@link LeadingSlashes} of the keys and prefixes in a valid document. This happens
    * before it is stored, so that an update makes nothing public through a policy that exists.
    */
-  public static byte[] toStored(byte[] document, String bucket) throws IOException {
+  public static byte[] toStored(byte[] document, String bucket) {
     String objects = ARN + bucket + "/";
     ByteArrayOutputStream stored = new ByteArrayOutputStream();
     boolean changed = false;
-    try (JsonParser in = JSON.createParser(document);
-        JsonGenerator out = JSON.createGenerator(stored)) {
+    try (JsonParser in = MAPPER.createParser(document);
+        JsonGenerator out = MAPPER.createGenerator(stored)) {
       String field = "";
       while (in.nextToken() != null) {
-        String text = in.getText();
+        String text = in.getString();
         if (in.hasToken(JsonToken.VALUE_STRING)) {
           String wanted = text;
           if (field.equals("s3:prefix")) {
@@ -155,8 +158,8 @@ public record BucketPolicy(Map<PolicyAction, List<String>> patterns) {
           changed |= !wanted.equals(text);
           out.writeString(wanted);
         } else {
-          field = in.hasToken(JsonToken.FIELD_NAME) ? text : field;
-          out.copyCurrentEvent(in);
+          field = in.hasToken(JsonToken.PROPERTY_NAME) ? text : field;
+          out.copyCurrentEventExact(in);
         }
       }
     }
@@ -169,7 +172,7 @@ public record BucketPolicy(Map<PolicyAction, List<String>> patterns) {
         : LeadingSlashes.drop(pattern);
   }
 
-  private static List<String> prefixes(Object condition) throws S3Exception {
+  private static List<String> prefixes(@Nullable Object condition) throws S3Exception {
     Map<?, ?> operators = fields(condition, "StringEquals", "StringLike");
     require(operators.size() == 1, "a condition needs one operator");
     List<String> prefixes =
@@ -181,26 +184,6 @@ public record BucketPolicy(Map<PolicyAction, List<String>> patterns) {
           "it has the prefix " + prefix);
     }
     return prefixes;
-  }
-
-  private static Object read(JsonParser json, int depth) throws IOException {
-    require(depth < MAX_DEPTH && json.currentToken() != null, "it is empty, or nested too deeply");
-    if (json.hasToken(JsonToken.START_OBJECT)) {
-      Map<String, Object> fields = new TreeMap<>();
-      for (String name = json.nextFieldName(); name != null; name = json.nextFieldName()) {
-        json.nextToken();
-        fields.put(name, read(json, depth + 1));
-      }
-      return fields;
-    }
-    if (json.hasToken(JsonToken.START_ARRAY)) {
-      List<Object> items = new ArrayList<>();
-      while (json.nextToken() != JsonToken.END_ARRAY) {
-        items.add(read(json, depth + 1));
-      }
-      return items;
-    }
-    return json.getText();
   }
 
   private static Map<?, ?> fields(@Nullable Object value, String... known) throws S3Exception {
