@@ -5,9 +5,9 @@ import dev.ashlar.client.Compactor;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.policy.DefaultPolicyChanges;
 import dev.ashlar.client.tree.Subtrees;
+import dev.ashlar.maintenance.previous.PreviousRelease;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.errors.Calls;
@@ -115,7 +115,7 @@ final class DefaultPolicyFollower implements Job {
   private @Nullable OutgrownPolicies pending() throws AshlarException {
     OutgrownPolicies outgrown = new DefaultPolicyChanges(fs).unfinished();
     return outgrown != null
-            && fs.featureLevel() >= FeatureLevel.CHOSEN_POLICIES
+            && !PreviousRelease.ignoresChosenPolicies(fs)
             && outgrown.target().equals(fs.statfs().policy())
         ? outgrown
         : null;
