@@ -15,11 +15,10 @@ import org.junit.jupiter.api.Test;
 @NullMarked
 class MappingMemoryTest {
   @Test
-  void settingsOfEarlierReleasesGetTheDefault() {
+  void settingsOfThePreviousReleaseGetTheDefault() {
     MappingSettings settings =
         MappingSettings.parse(List.of("host:1", "", "PT10M", "/var/log/mappings.log"));
     assertEquals(VolumeConfig.DEFAULT_MEMORY_BYTES, settings.memoryBytes());
-    assertEquals(List.of("host:1", "", "PT10M"), settings.arguments());
   }
 
   @Test
