@@ -21,6 +21,7 @@ import dev.ashlar.host.server.ChunkServerCommand;
 import dev.ashlar.maintenance.ArchiveWaits;
 import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.master.backup.BackupFile;
+import dev.ashlar.master.backup.RecoveredState;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.state.migration.OldBackups;
 import dev.ashlar.protocol.message.MasterReply;
@@ -291,7 +292,7 @@ public final class MetadataCommand extends CompoundCommand {
   private static void restore(Path file, List<Path> targets, PrintStream out) throws IOException {
     BackupInfo info = BackupFile.verify(file);
     for (Path target : targets) {
-      RestoredDirectory.create(file, target);
+      RecoveredState.restore(file, target);
       out.println("Restored " + RecoverySurvey.describe(info) + " into " + target);
     }
     advise(info, out);

@@ -348,7 +348,7 @@ final class ArchiveKeeper {
     ArchiveFile tail = found.logs.getLast().file();
     Set<ArchiveFile> needed =
         found.pieces().stream().map(Piece::file).collect(Collectors.toCollection(HashSet::new));
-    RestoreTest.lastSuccess(found.catalog, tail.timeline()).ifPresent(needed::add);
+    lastSuccess(found.catalog, tail.timeline()).ifPresent(needed::add);
     delete(
         found.catalog,
         file -> {
@@ -390,5 +390,11 @@ final class ArchiveKeeper {
       context.metadata.barrier(); // so every later leader has seen the base that replaces them
       byDisk.forEach((disk, files) -> context.disks.delete(disk, context.cluster(), files));
     }
+  }
+
+  static Optional<ArchiveFile> lastSuccess(ArchiveCatalog catalog, long timeline) {
+    return catalog.files().reversed().stream()
+        .filter(file -> file.kind() == ArchiveFile.Kind.TESTED && file.timeline() == timeline)
+        .findFirst();
   }
 }

@@ -10,7 +10,6 @@ import dev.ashlar.master.store.StoreException;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.archive.ArchiveCatalog;
 import dev.ashlar.protocol.internal.archive.ArchiveCatalog.Piece;
 import dev.ashlar.protocol.internal.archive.ArchiveFile;
 import dev.ashlar.protocol.internal.archive.ArchiveReader;
@@ -19,7 +18,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,12 +63,6 @@ final class RestoreTest {
     notBeforeNs = context.world.nanoTime() + FIRST_DELAY_NS;
   }
 
-  static Optional<ArchiveFile> lastSuccess(ArchiveCatalog catalog, long timeline) {
-    return catalog.files().reversed().stream()
-        .filter(file -> file.kind() == ArchiveFile.Kind.TESTED && file.timeline() == timeline)
-        .findFirst();
-  }
-
   void request() {
     requested = true;
   }
@@ -97,7 +89,9 @@ final class RestoreTest {
     }
     if (succeededMs == 0) {
       succeededMs =
-          lastSuccess(content.catalog(), log.timeline).map(ArchiveFile::timeMs).orElse(0L);
+          ArchiveKeeper.lastSuccess(content.catalog(), log.timeline)
+              .map(ArchiveFile::timeMs)
+              .orElse(0L);
     }
     Duration interval = content.bytes() < SMALL_BYTES ? SMALL_INTERVAL : LARGE_INTERVAL;
     interval = log.idleNs() < AWAKE_NS ? interval : IDLE_INTERVAL;

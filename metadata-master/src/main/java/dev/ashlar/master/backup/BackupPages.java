@@ -2,6 +2,7 @@ package dev.ashlar.master.backup;
 
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Rows;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
@@ -26,7 +27,7 @@ public final class BackupPages {
   }
 
   static BackupInfo describe(ReadTxn txn) {
-    Tables tables = new Tables(txn);
+    Tables tables = SnapshotView.tables(txn);
     Rows.ClusterRow cluster = tables.cluster();
     return new BackupInfo(
         cluster.cluster(),

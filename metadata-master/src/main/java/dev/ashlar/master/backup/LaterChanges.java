@@ -3,6 +3,7 @@ package dev.ashlar.master.backup;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.state.HistoryTable;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.StoreException;
@@ -132,7 +133,7 @@ public final class LaterChanges {
       ArchiveReader.Result read =
           reader.read(base, new Replay(later.store(), later.applier(), Long.MAX_VALUE, proceed));
       try (ReadTxn txn = later.store().read()) {
-        Tables tables = new Tables(txn);
+        Tables tables = SnapshotView.tables(txn);
         boolean isLater =
             restored != null
                 ? new HistoryTable.Position(end.timeline(), txn.applied().index()).isAfter(restored)

@@ -4,9 +4,11 @@ import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.state.HistoryTable;
+import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.Roster;
 import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.EnvironmentFaults;
@@ -49,7 +51,7 @@ public final class RecoveredState implements AutoCloseable {
     this.store = store;
     try (ReadTxn txn = store.read()) {
       info = BackupPages.describe(txn);
-      HistoryTable history = new HistoryTable(new Tables(txn));
+      HistoryTable history = new HistoryTable(SnapshotView.tables(txn));
       long timeline = history.recovery().firstChunk();
       HistoryTable.Position restored = history.restoredFrom();
       position =
@@ -160,7 +162,7 @@ public final class RecoveredState implements AutoCloseable {
 
   private <T> T read(Function<Tables, T> query) {
     try (ReadTxn txn = store.read()) {
-      return query.apply(new Tables(txn));
+      return query.apply(SnapshotView.tables(txn));
     }
   }
 
@@ -184,7 +186,7 @@ public final class RecoveredState implements AutoCloseable {
   void writeTo(Path dir, String suffix, ProgressMeter progress) throws IOException {
     try {
       try (WriteTxn txn = store.write()) {
-        HistoryTable.markRestored(txn, info.timeMs(), position.index());
+        MetadataState.markRestored(txn, info.timeMs(), position.index());
         txn.setApplied(new Applied(info.term(), info.index()));
         txn.commit();
       }
@@ -203,5 +205,15 @@ public final class RecoveredState implements AutoCloseable {
   public void close() {
     store.close();
     LocalFiles.discard(scratch);
+  }
+
+  /** Restores a backup into a new or empty directory. */
+  public static void restore(Path backup, Path dir) throws IOException {
+    ProgressMeter progress = ProgressMeter.unobserved();
+    RestoredDirectory.prepare(dir);
+    try (RecoveredState state =
+        ofBackup(backup, RestoredDirectory.scratchDirectory(dir), progress)) {
+      state.writeTo(dir, "", progress);
+    }
   }
 }

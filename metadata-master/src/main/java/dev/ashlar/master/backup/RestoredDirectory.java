@@ -62,17 +62,6 @@ public final class RestoredDirectory {
     return dir.resolve(SCRATCH);
   }
 
-  /** Restores a backup into a new or empty directory. */
-  public static void create(Path backup, Path dir) throws IOException {
-    ProgressMeter progress = ProgressMeter.unobserved();
-    requireEmpty(dir);
-    LocalFiles.delete(dir.resolve(PARTIAL));
-    Files.createDirectories(dir.resolve(PARTIAL));
-    try (RecoveredState state = RecoveredState.ofBackup(backup, scratchDirectory(dir), progress)) {
-      state.writeTo(dir, "", progress);
-    }
-  }
-
   static void write(LmdbStore store, String id, Path dir, ProgressMeter progress)
       throws IOException {
     requireEmpty(dir);
@@ -132,5 +121,12 @@ public final class RestoredDirectory {
             + e
             + "): check that it belongs to the user who runs the master",
         e);
+  }
+
+  /** Refuses a directory that is in use, and marks it as incomplete. */
+  static void prepare(Path dir) throws IOException {
+    requireEmpty(dir);
+    LocalFiles.delete(dir.resolve(PARTIAL));
+    Files.createDirectories(dir.resolve(PARTIAL));
   }
 }

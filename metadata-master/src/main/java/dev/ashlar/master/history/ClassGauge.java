@@ -1,6 +1,7 @@
 package dev.ashlar.master.history;
 
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.FreeSpace;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.SpaceQueries;
 import dev.ashlar.master.state.table.Policies;
@@ -23,7 +24,7 @@ public record ClassGauge(HistoryPoint.Space space, double cost) {
       return new ClassGauge(HistoryPoint.Space.NONE, 1);
     }
     MasterReply.Space df =
-        ssd ? new SpaceQueries(topology, view).ssds().space() : topology.space(view);
+        ssd ? new SpaceQueries(topology, view).ssds().space() : FreeSpace.space(topology, view);
     long used = df.usableBytes() - df.usableFreeBytes();
     return new ClassGauge(
         new HistoryPoint.Space(

@@ -1,7 +1,7 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.health.Problem;
-import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.RowChanges;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import java.time.Duration;
 import java.time.Instant;
@@ -20,7 +20,7 @@ import java.util.stream.Collectors;
  * was zero. An origin changes only when its clock is set.
  */
 public final class ClusterClock {
-  private static final long MAX_SKEW_MS = Changes.MAX_SKEW_NS / 1_000_000;
+  private static final long MAX_SKEW_MS = RowChanges.MAX_SKEW_NS / 1_000_000;
 
   /** A forward jump of the wall clock is trusted once it has lasted this long. */
   private static final long TRUST_JUMP_MS = Duration.ofDays(1).toMillis();

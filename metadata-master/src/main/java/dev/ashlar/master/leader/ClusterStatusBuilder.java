@@ -1,6 +1,7 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.healing.HealingPlanner.Totals;
+import dev.ashlar.master.leader.blocks.HealingService;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Health;
@@ -22,7 +23,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Builds the reply to {@code ashlar status} from existing counters. It scans only the tables of
@@ -31,14 +31,8 @@ import org.jspecify.annotations.Nullable;
 public record ClusterStatusBuilder(MasterConfig config, Metadata metadata) {
   private static final int MAX_LOST_FILES = 100;
 
-  /**
-   * @param leader null on a follower, which reports only the masters
-   */
-  public ClusterStatus of(@Nullable Leader leader) {
-    return leader == null ? ofFollower() : ofLeader(leader);
-  }
-
-  private ClusterStatus ofFollower() {
+  /** A follower reports only the masters. */
+  public ClusterStatus ofFollower() {
     ClusterRow c = metadata.topology().cluster();
     Replicator r = metadata.replicator();
     return new ClusterStatus(
@@ -58,22 +52,22 @@ public record ClusterStatusBuilder(MasterConfig config, Metadata metadata) {
         0);
   }
 
-  private ClusterStatus ofLeader(Leader leader) {
+  ClusterStatus ofLeader(long term, LivenessTracker liveness, HealingService healing) {
     Topology t = metadata.reload();
-    leader.liveness().topology(t);
+    liveness.topology(t);
     ClusterRow c = t.cluster();
     return new ClusterStatus(
         c.cluster(),
         c.policy(),
         config.name(),
         config.name(),
-        leader.term(),
+        term,
         masters(),
-        servers(t, leader.liveness()),
-        disks(t, leader.liveness()),
-        t.groupStatus(leader.liveness().snapshot()),
-        redundancy(leader, t),
-        leader.healing().status(c.deletions()),
+        servers(t, liveness),
+        disks(t, liveness),
+        t.groupStatus(liveness.snapshot()),
+        redundancy(healing, t),
+        healing.status(c.deletions()),
         c.files(),
         c.directories(),
         c.dataBytes());
@@ -164,10 +158,10 @@ public record ClusterStatusBuilder(MasterConfig config, Metadata metadata) {
    * Returns the totals of the last healing plan. Missing blocks also come from the current
    * counters, because the plan may be half a second old or may not have scanned every group.
    */
-  private ClusterStatus.Redundancy redundancy(Leader leader, Topology now) {
-    Totals t = leader.healing().totals();
+  private ClusterStatus.Redundancy redundancy(HealingService healing, Topology now) {
+    Totals t = healing.totals();
     long missing = now.missingBlocks();
-    if (!leader.healing().planned()) {
+    if (!healing.planned()) {
       long chunks = now.cluster().chunks();
       return new ClusterStatus.Redundancy(chunks, 0, 0, 0, 0, missing, List.of(), 0);
     }

@@ -23,6 +23,7 @@ import dev.ashlar.master.health.WriteChecks;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.FreeSpace;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.SpaceHolders;
@@ -197,7 +198,7 @@ public final class HealthEvaluator {
     StalledRebuild.replaceRemedies(reasons);
     reasons.replaceAll(earlierAbsences(current)::explain);
     blockedPorts.explain(reasons, current);
-    MasterReply.Space space = metadata.read(t -> Topology.load(t).space(view));
+    MasterReply.Space space = metadata.read(t -> FreeSpace.space(Topology.load(t), view));
     var capacity =
         new CapacityChecks(space, new SpaceQueries(topology, view).ssds().space(), volumes);
     boolean disksAreAway =

@@ -6,6 +6,7 @@ import dev.ashlar.master.backup.ScratchStores;
 import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.disks.ScrubCoordinator;
 import dev.ashlar.master.health.JobBoard;
+import dev.ashlar.master.health.NarrowData;
 import dev.ashlar.master.health.ProcessBoard;
 import dev.ashlar.master.health.SecurityChecks;
 import dev.ashlar.master.health.StorageChecks;
@@ -31,8 +32,8 @@ import dev.ashlar.master.leader.liveness.StoppedServers;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.FreeSpace;
 import dev.ashlar.master.placement.GroupSelector;
-import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.SpacePressure;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.Replicator;
@@ -103,8 +104,28 @@ public final class Leader {
   private final Allocator allocator;
   private final LifecycleService lifecycle;
   private final Housekeeping housekeeping;
-  private final HeartbeatHandler heartbeats;
-  private final LeaderDuties duties;
+  private final ClusterStatusBuilder statusBuilder;
+  private final Parts parts;
+  private volatile List<String> masterAddresses = List.of();
+
+  /**
+   * The services that only the {@link LeaderDuties} and the {@link HeartbeatHandler} use.
+   *
+   * @param askClocks asks the other masters, by their client addresses, for their time
+   */
+  record Parts(
+      StoppedServers stopped,
+      RepeatedProposals proposals,
+      SafetySnapshotExpiry safetySnapshots,
+      Metadata metadata,
+      PauseDetector pauseDetector,
+      TokenIssuer tokenIssuer,
+      TaskDispatcher dispatcher,
+      Housekeeping housekeeping,
+      Consumer<List<String>> askClocks,
+      ContentMaintenance contentMaintenance,
+      DigestAudit digestAudit,
+      BlockDeleter deleter) {}
 
   /**
    * Starts the term. Blocks on the first log commands.
@@ -173,7 +194,8 @@ public final class Leader {
                     .thenAccept(RpcReply::close),
             clock);
     HeartbeatWarmUp warmUp = new HeartbeatWarmUp(world::nanoTime);
-    Supplier<ClusterStatus> status = () -> new ClusterStatusBuilder(config, metadata).of(this);
+    statusBuilder = new ClusterStatusBuilder(config, metadata);
+    Supplier<ClusterStatus> status = this::status;
     health = new HealthEvaluator(metadata, liveness, warmUp, status);
     healthMonitor = new HealthMonitor(metadata, liveness, warmUp, health, timing, events);
     risks = new RiskAssessor(metadata, liveness, warmUp, health, status);
@@ -225,8 +247,8 @@ public final class Leader {
             rollback::checkpoint,
             laterChanges);
     health.register(_ -> archive.healthReasons());
-    heartbeats = new HeartbeatHandler(this, metadata, dispatcher, stopped, tokenIssuer);
-    admission = new DiskAdmission(new ReplicatedSites(metadata, heartbeats::proposeOnce), liveness);
+    RepeatedProposals proposals = new RepeatedProposals(metadata);
+    admission = new DiskAdmission(new ReplicatedSites(metadata, proposals::proposeOnce), liveness);
     health.register(admission::healthReasons);
     ledger = new DiskLedgerService(metadata, liveness, events::note);
     alerts = new AlertService(metadata, ledger, events);
@@ -234,9 +256,7 @@ public final class Leader {
     health.register(ledger::healthReasons);
     health.register(_ ->
         SecurityChecks.reasons(
-            config.credentials(),
-            () -> new ClusterStatusBuilder(config, metadata).of(this),
-            Instant.ofEpochMilli(metadata.world().wallMs())));
+            config.credentials(), status, Instant.ofEpochMilli(metadata.world().wallMs())));
     content = new ContentService(metadata, leases, liveness::disksToReadLast);
     health.register(_ -> content.healthReasons());
     scrubs = new ScrubCoordinator(liveness, liveness::report, wallMs);
@@ -313,13 +333,15 @@ public final class Leader {
         new LifecycleService(metadata, liveness, healing, admission, clusterClock::agreedMs);
     health.register(lifecycle::healthReasons);
     health.register(_ -> healing.healthReasons());
-    health.register(topology -> metadata.read(t -> Narrowing.healthReasons(topology, liveness, t)));
+    health.register(
+        topology -> metadata.read(t -> NarrowData.healthReasons(topology, liveness, t)));
     history =
         new HistoryService(metadata, liveness, clusterClock::agreedMs, () -> healing.status(0));
     health.register(history::healthReasons);
-    duties =
-        new LeaderDuties(
-            this,
+    parts =
+        new Parts(
+            stopped,
+            proposals,
             safetySnapshots,
             metadata,
             pauses,
@@ -334,14 +356,6 @@ public final class Leader {
 
   public StorageChecks storage() {
     return storage;
-  }
-
-  LeaderDuties duties() {
-    return duties;
-  }
-
-  public HeartbeatHandler heartbeats() {
-    return heartbeats;
   }
 
   long term() {
@@ -370,7 +384,7 @@ public final class Leader {
     return new SpacePressure(topology, liveness()).isShort()
         || (healing.waitsForSpace()
             && moreBytes
-                > topology.space(liveness()).usableBytes() / 100
+                > FreeSpace.space(topology, liveness()).usableBytes() / 100
                     - metadata.read(SafetySnapshots::heldBytes));
   }
 
@@ -490,5 +504,22 @@ public final class Leader {
 
   public ClusterView view() {
     return liveness;
+  }
+
+  Parts parts() {
+    return parts;
+  }
+
+  public ClusterStatus status() {
+    return statusBuilder.ofLeader(term, liveness, healing);
+  }
+
+  /** The client addresses of the masters, which chunk servers are told. */
+  List<String> masterAddresses() {
+    return masterAddresses;
+  }
+
+  void masterAddresses(List<String> addresses) {
+    masterAddresses = addresses;
   }
 }

@@ -1,12 +1,6 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.health.JobBoard;
-import dev.ashlar.master.leader.blocks.BlockDeleter;
-import dev.ashlar.master.leader.blocks.DigestAudit;
-import dev.ashlar.master.leader.blocks.TaskDispatcher;
-import dev.ashlar.master.leader.content.ContentMaintenance;
-import dev.ashlar.master.leader.content.TokenIssuer;
-import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.SpacePressure;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.Replicator.Member;
@@ -17,43 +11,27 @@ import dev.ashlar.protocol.internal.job.Job;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.JobStatus;
 import java.util.List;
-import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The periodic work of a leader. Only the duty thread may run it.
- *
- * @param askClocks asks the other masters, by their client addresses, for their time
- */
-record LeaderDuties(
-    Leader leader,
-    SafetySnapshotExpiry safetySnapshots,
-    Metadata metadata,
-    PauseDetector pauseDetector,
-    TokenIssuer tokenIssuer,
-    TaskDispatcher dispatcher,
-    Housekeeping housekeeping,
-    Consumer<List<String>> askClocks,
-    ContentMaintenance contentMaintenance,
-    DigestAudit digestAudit,
-    BlockDeleter deleter) {
+/** The periodic work of a leader. Only the duty thread may run it. */
+record LeaderDuties(Leader leader, Leader.Parts parts) {
   private static final Logger LOG = LoggerFactory.getLogger(LeaderDuties.class);
 
   /** Runs each periodic duty once. */
   void run() {
-    Topology topology = metadata.reload();
+    Topology topology = parts.metadata().reload();
     leader.liveness().topology(topology);
     List<String> masters = masters();
-    leader.heartbeats().masters(masters);
-    tokenIssuer.update(topology, metadata.world().nanoTime());
+    leader.masterAddresses(masters);
+    parts.tokenIssuer().update(topology, parts.metadata().world().nanoTime());
     compensateForPause();
     JobBoard jobs = leader.jobs();
     jobs.runDuty("clock", leader.clock()::run);
     jobs.runDuty(
         "master-clocks",
         Job.measured(
-            () -> askClocks.accept(masters),
+            () -> parts.askClocks().accept(masters),
             () ->
                 List.of(new JobStatus.Count("clocks_known", leader.clock().offsets().getCount()))));
     jobs.runDuty(
@@ -63,9 +41,10 @@ record LeaderDuties(
           leader.healthMonitor().run(topology);
         });
     jobs.runDuty("traffic", leader.history()::run);
-    jobs.runDuty("task-expiry", dispatcher::expire);
+    jobs.runDuty("task-expiry", parts.dispatcher()::expire);
     jobs.runDuty(
-        "silent-servers", () -> dispatcher.failUnlessLive(leader.liveness().freeSlots().keySet()));
+        "silent-servers",
+        () -> parts.dispatcher().failUnlessLive(leader.liveness().freeSlots().keySet()));
     jobs.runDuty("history", leader.rollback()::run);
     jobs.runDuty(
         "backup",
@@ -77,8 +56,8 @@ record LeaderDuties(
       jobs.runDuty("redundancy-survey", () -> leader.healing().survey(topology));
       return; // the remaining duties move or delete data
     }
-    jobs.runDuty("extents", contentMaintenance::run);
-    jobs.runDuty("large-commands", metadata.continuations()::run);
+    jobs.runDuty("extents", parts.contentMaintenance()::run);
+    jobs.runDuty("large-commands", parts.metadata().continuations()::run);
     jobs.runDuty(
         "leases",
         () -> leader.leases().run(() -> isShortOfSpace(topology), leader.clock().trustedMs()));
@@ -93,24 +72,27 @@ record LeaderDuties(
     jobs.runDuty(
         "housekeeping",
         () -> {
-          housekeeping.run(topology, leader.liveness().snapshot());
+          parts.housekeeping().run(topology, leader.liveness().snapshot());
           leader.credentials().run();
-          safetySnapshots.run(() -> leader.isShortOfSpace(topology, 0));
-          long[] parts =
-              metadata.read(t ->
-                  Parts.abandoned(t, leader.clock().trustedMs(), () -> isShortOfSpace(topology)));
-          if (parts.length > 0) {
-            var _ = metadata.propose(new ContentLogCommand.DropParts(parts));
+          parts.safetySnapshots().run(() -> leader.isShortOfSpace(topology, 0));
+          long[] abandoned =
+              parts
+                  .metadata()
+                  .read(t ->
+                      Parts.abandoned(
+                          t, leader.clock().trustedMs(), () -> isShortOfSpace(topology)));
+          if (abandoned.length > 0) {
+            var _ = parts.metadata().propose(new ContentLogCommand.DropParts(abandoned));
           }
         });
     jobs.runDuty("drains", () -> leader.lifecycle().run(topology));
-    jobs.runDuty("digest-audit", () -> digestAudit.run(topology));
+    jobs.runDuty("digest-audit", () -> parts.digestAudit().run(topology));
     jobs.runDuty(
         "healing", Job.measured(() -> leader.healing().run(topology), this::healingProgress));
     jobs.runDuty(
         "deletion",
         Job.measured(
-            () -> deleter.run(topology),
+            () -> parts.deleter().run(topology),
             () -> List.of(new JobStatus.Count("chunks_left", topology.cluster().deletions()))));
   }
 
@@ -127,7 +109,7 @@ record LeaderDuties(
 
   /** Extends leases and heartbeat deadlines by the time for which this process was paused. */
   private void compensateForPause() {
-    long pausedNs = pauseDetector.takePausedNs();
+    long pausedNs = parts.pauseDetector().takePausedNs();
     if (pausedNs > 0) {
       LOG.warn("The leader stood still for {} ms", pausedNs / 1_000_000);
       leader.leases().paused(pausedNs);
@@ -136,11 +118,14 @@ record LeaderDuties(
   }
 
   private List<String> masters() {
-    List<String> members = metadata.replicator().members().stream().map(Member::name).toList();
-    return metadata.read(t ->
-        Roster.all(t).stream()
-            .filter(m -> members.contains(m.name()))
-            .map(Roster.MasterRow::clientAddress)
-            .toList());
+    List<String> members =
+        parts.metadata().replicator().members().stream().map(Member::name).toList();
+    return parts
+        .metadata()
+        .read(t ->
+            Roster.all(t).stream()
+                .filter(m -> members.contains(m.name()))
+                .map(Roster.MasterRow::clientAddress)
+                .toList());
   }
 }

@@ -109,7 +109,7 @@ public final class LeadershipMonitor implements AutoCloseable {
           && now - nextRunNs >= (runRequested ? MIN_RUN_INTERVAL_NS - DUTY_INTERVAL_NS : 0)) {
         nextRunNs = now + DUTY_INTERVAL_NS;
         runRequested = false;
-        l.duties().run();
+        new LeaderDuties(l, l.parts()).run();
       }
     } catch (AshlarException e) {
       LOG.info("{} cannot serve as leader yet: {}", config.name(), e.getMessage());

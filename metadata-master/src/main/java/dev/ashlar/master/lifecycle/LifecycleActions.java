@@ -3,8 +3,8 @@ package dev.ashlar.master.lifecycle;
 import dev.ashlar.master.health.LossAnalysis;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.DiskAdvice;
+import dev.ashlar.master.placement.FreeSpace;
 import dev.ashlar.master.placement.MovePlanner;
-import dev.ashlar.master.placement.NominalCapacity;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.Lifecycle;
 import dev.ashlar.master.state.Lifecycle.DiskMode;
@@ -307,7 +307,7 @@ public final class LifecycleActions {
       return "\nWarning: the drain cannot finish yet: " + forecast.obstacle();
     }
     if (!disks.stream().allMatch(disk -> lifecycle.draining(disk) || hasSuccessor(disk, disks))
-        && NominalCapacity.percentFullWithout(topology, view, disks) > MAX_PERCENT_AFTER_DRAIN) {
+        && FreeSpace.percentFullWithout(topology, view, disks) > MAX_PERCENT_AFTER_DRAIN) {
       refuse(
           "drain " + subject,
           "the cluster would be full without it",
@@ -327,7 +327,7 @@ public final class LifecycleActions {
   }
 
   private String fillNote(Set<Long> leaving) {
-    long percent = NominalCapacity.percentFullWithout(topology, view, leaving);
+    long percent = FreeSpace.percentFullWithout(topology, view, leaving);
     if (percent >= 100) {
       return "\nWarning: the remaining disks cannot hold all data with its full redundancy";
     }

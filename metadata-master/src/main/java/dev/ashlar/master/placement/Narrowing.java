@@ -1,16 +1,12 @@
 package dev.ashlar.master.placement;
 
-import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.NarrowPolicy;
-import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.internal.health.HealthCode;
-import dev.ashlar.protocol.internal.text.ByteSize;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -167,11 +163,11 @@ public final class Narrowing {
   }
 
   /** For each device class that has narrow data, whether it is that of the SSDs. */
-  private static List<Boolean> classes(Topology topology) {
+  public static List<Boolean> classes(Topology topology) {
     return groups(topology).map(group -> Policies.of(group.policy()).ssd()).distinct().toList();
   }
 
-  private static Stream<GroupRow> groups(Topology topology) {
+  public static Stream<GroupRow> groups(Topology topology) {
     return topology.groups().values().stream()
         .filter(group -> NarrowPolicy.isNarrow(Policies.of(group.policy())))
         .filter(group -> topology.countsOf(group).chunks() > 0);
@@ -183,26 +179,5 @@ public final class Narrowing {
     return (ofClass.share().isShort() || ofClass.isSqueezed(policy))
         && ofClass.accepts(policy)
         && choose(ofClass, policy).isPresent();
-  }
-
-  public static List<Problem> healthReasons(Topology topology, ClusterView view, Tables t) {
-    long chunks = chunks(topology, t);
-    long bytes = groups(topology).mapToLong(group -> topology.countsOf(group).bytes()).sum();
-    return chunks == 0
-        ? List.of()
-        : List.of(
-            Problem.of(
-                HealthCode.DATA_NARROW,
-                "Another code than the policy is used for "
-                    + Plural.of(chunks, "chunk")
-                    + " ("
-                    + ByteSize.of(bytes)
-                    + "), written while disks were absent or full",
-                classes(topology).stream()
-                    .flatMap(ssd -> DiskAdvice.restore(topology, view, ssd).stream())
-                    .findFirst()
-                    .map(advice -> advice + "; the chunks are then re-encoded")
-                    .orElse(
-                        "Run 'ashlar wait-healthy' to follow their re-encoding. If it does not advance, see 'ashlar jobs'")));
   }
 }

@@ -7,7 +7,6 @@ import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.message.MasterReply;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -57,7 +56,7 @@ public final class NominalCapacity {
   /**
    * @param leaving disks that are assumed to have left for good
    */
-  private NominalCapacity(Topology allClasses, boolean ssd, ClusterView view, Set<Long> leaving) {
+  NominalCapacity(Topology allClasses, boolean ssd, ClusterView view, Set<Long> leaving) {
     topology = allClasses.ofClass(ssd);
     this.view = view;
     Set<Long> named = new HashSet<>();
@@ -101,27 +100,6 @@ public final class NominalCapacity {
             .mapToLong(DiskRow::capacityBytes)
             .sum();
     peakToRecord = Math.clamp(peak, servingCapacity, registeredCapacity + draining);
-  }
-
-  /** How full the classes of these disks would be without them, in percent; may exceed 100. */
-  public static long percentFullWithout(Topology topology, ClusterView view, Set<Long> disks) {
-    long percent = 0;
-    for (boolean ssd : disks.stream().map(topology::isSsd).distinct().toList()) {
-      Topology ofClass = topology.ofClass(ssd);
-      Figures figures =
-          new NominalCapacity(topology, ssd, view, disks)
-              .figures(mainPolicy(ofClass, ssd), new Capacity(ofClass, view));
-      boolean hasData = ofClass.counts().values().stream().anyMatch(counts -> counts.chunks() > 0);
-      if (hasData) {
-        // The nominal figure assumes perfect balance, which df does not wait for.
-        MasterReply.Space now = ofClass.space(view, mainPolicy(ofClass, ssd).toString());
-        long shown = 100 - 100 * now.usableFreeBytes() / Math.max(1, now.usableBytes());
-        long nominal = (long) (100.0 * figures.dataBytes / Math.max(1, figures.bytes));
-        boolean inService = disks.stream().anyMatch(disk -> view.disk(disk).health().inService());
-        percent = Math.max(percent, inService ? Math.max(nominal, shown) : nominal);
-      }
-    }
-    return percent;
   }
 
   /** The default policy; on SSDs, the policy with the most data. */

@@ -14,13 +14,13 @@ public record SpacePressure(Topology topology, ClusterView view) {
     if (!hasNearlyFullDisk()) {
       return false;
     }
-    MasterReply.Space space = topology.space(this::assumePresent);
+    MasterReply.Space space = FreeSpace.space(topology, this::assumePresent);
     return space.usableFreeBytes() < space.usableBytes() / 20;
   }
 
   /** Whether less than a fifth of the space for files is free. */
   public boolean isNearlyFull() {
-    MasterReply.Space space = topology.space(this::assumePresent);
+    MasterReply.Space space = FreeSpace.space(topology, this::assumePresent);
     return space.usableFreeBytes() < space.usableBytes() / 5;
   }
 

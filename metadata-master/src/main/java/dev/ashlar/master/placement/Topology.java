@@ -17,7 +17,6 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -268,20 +267,5 @@ public record Topology(
       }
     }
     return blocks;
-  }
-
-  /**
-   * Returns the raw capacity of the disks in service and the usable capacity under the default
-   * policy.
-   */
-  public MasterReply.Space space(ClusterView view) {
-    return space(view, cluster.policy());
-  }
-
-  /** The same for the device class of another policy. */
-  public MasterReply.Space space(ClusterView view, String policy) {
-    boolean ssd = !policy.isEmpty() && Policies.of(policy).ssd();
-    long free = policy.isEmpty() ? 0 : FreeSpace.of(this, view, Policies.of(policy));
-    return new Capacity(ofClass(ssd), view).space(policy, free);
   }
 }

@@ -50,8 +50,8 @@ final class CloneSearch {
     this.t = t;
     this.request = request;
     inode = SnapshotIds.inode(request.inode());
-    from = request.from() == 0 ? null : TreeQueries.subtree(t, request.from());
-    to = TreeQueries.subtree(t, request.to());
+    from = request.from() == 0 ? null : TreeComparison.subtree(t, request.from());
+    to = TreeComparison.subtree(t, request.to());
   }
 
   TreeReply.Clones page() {

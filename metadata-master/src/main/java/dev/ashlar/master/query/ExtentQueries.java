@@ -4,6 +4,7 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.state.QueryLimits;
 import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.table.ChunkUsers;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
@@ -146,7 +147,7 @@ public final class ExtentQueries {
             view,
             tokens,
             includeMissing);
-    return new Chunk(group.policy(), place, t.isShared(row.group(), row.chunk()));
+    return new Chunk(group.policy(), place, new ChunkUsers(t).isShared(row.group(), row.chunk()));
   }
 
   private Chunk describeOnce(ExtentRow extent, boolean includeMissing) {

@@ -15,6 +15,7 @@ import dev.ashlar.master.state.table.SafetyDetails;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
@@ -358,7 +359,7 @@ final class ObjectListing {
   }
 
   private ObjectReply.Node node(Attr attr, @Nullable ObjectVersion version) {
-    ObjectReply.Node node = ObjectQueries.node(t, attr, XATTRS, version);
+    ObjectReply.Node node = node(t, attr, XATTRS, version);
     return new ObjectReply.Node(
         attr,
         node.xattrs().stream().filter(xattr -> xattr.value().length <= MAX_DIGEST_BYTES).toList());
@@ -391,4 +392,24 @@ final class ObjectListing {
   private static byte[] concat(byte[] first, byte[] second) {
     return ByteBuffer.allocate(first.length + second.length).put(first).put(second).array();
   }
+
+  static ObjectReply.Node node(
+      Tables t, Attr attr, List<String> wanted, @Nullable ObjectVersion version) {
+    List<CommitFiles.Xattr> xattrs = new ArrayList<>();
+    if (version != null) {
+      xattrs.add(new CommitFiles.Xattr(ObjectVersion.XATTR, version.toBytes()));
+    }
+    for (String name : wanted.subList(0, Math.min(wanted.size(), MAX_XATTRS))) {
+      byte[] value =
+          FileNames.toBytes(name).length > Keys.MAX_NAME_BYTES
+              ? null
+              : t.bytes(Inodes.xattrKey(attr.inode(), name));
+      if (value != null) {
+        xattrs.add(new CommitFiles.Xattr(name, value));
+      }
+    }
+    return new ObjectReply.Node(attr, xattrs);
+  }
+
+  static final int MAX_XATTRS = 10;
 }

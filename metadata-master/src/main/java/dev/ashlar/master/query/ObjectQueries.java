@@ -6,9 +6,7 @@ import dev.ashlar.master.state.object.KeyPath;
 import dev.ashlar.master.state.object.LifecycleTable;
 import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.table.Inodes;
-import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
@@ -25,7 +23,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Answers S3 gateways' queries about objects and access keys over one read transaction. */
 public record ObjectQueries(Tables t) {
-  private static final int MAX_XATTRS = 10;
 
   public MasterReply answer(ObjectRequest request) {
     return switch (request) {
@@ -67,13 +64,14 @@ public record ObjectQueries(Tables t) {
       node = null;
     } else if (settings.isVersioned() && version != null && !path.wantsDirectory()) {
       VersionChain.Entry entry = VersionChain.of(t, path).find(version);
-      node = entry == null ? null : node(t, entry.attr(), m.xattrs(), entry.version());
+      node =
+          entry == null ? null : ObjectListing.node(t, entry.attr(), m.xattrs(), entry.version());
     } else {
       Attr object =
           version == null || VersionChain.namesUnversioned(version)
               ? path.object(t, ObjectVersion.NULL.equals(version))
               : null;
-      node = object == null ? null : node(t, object, m.xattrs(), null);
+      node = object == null ? null : ObjectListing.node(t, object, m.xattrs(), null);
     }
     if (node != null && m.xattrs().contains(BucketXattrs.MOVED)) {
       node = withLastMove(node, path);
@@ -96,23 +94,5 @@ public record ObjectQueries(Tables t) {
         .max(Comparator.comparingLong(BucketXattrs::timeMs))
         .ifPresent(last -> xattrs.add(new CommitFiles.Xattr(BucketXattrs.MOVED, last)));
     return new ObjectReply.Node(node.attr(), xattrs);
-  }
-
-  static ObjectReply.Node node(
-      Tables t, Attr attr, List<String> wanted, @Nullable ObjectVersion version) {
-    List<CommitFiles.Xattr> xattrs = new ArrayList<>();
-    if (version != null) {
-      xattrs.add(new CommitFiles.Xattr(ObjectVersion.XATTR, version.toBytes()));
-    }
-    for (String name : wanted.subList(0, Math.min(wanted.size(), MAX_XATTRS))) {
-      byte[] value =
-          FileNames.toBytes(name).length > Keys.MAX_NAME_BYTES
-              ? null
-              : t.bytes(Inodes.xattrKey(attr.inode(), name));
-      if (value != null) {
-        xattrs.add(new CommitFiles.Xattr(name, value));
-      }
-    }
-    return new ObjectReply.Node(attr, xattrs);
   }
 }

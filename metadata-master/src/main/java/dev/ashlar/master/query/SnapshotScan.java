@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Origin;
+import dev.ashlar.master.state.table.RowHistory;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Retention;
@@ -57,7 +58,7 @@ final class SnapshotScan {
   ContentPage page(ScanContent m) {
     int pass = SnapshotIds.slot(m.inode());
     long first = SnapshotIds.inode(m.inode());
-    List<Long> inodes = t.changedInodes(first, m.limit());
+    List<Long> inodes = RowHistory.changedInodes(t, first, m.limit());
     for (long inode : inodes) {
       long offset = inode == first ? m.offset() : 0;
       long stop =

@@ -1,6 +1,7 @@
 package dev.ashlar.master.query;
 
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.FreeSpace;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.InodeRow;
@@ -21,8 +22,8 @@ public record SpaceQueries(Topology topology, ClusterView view) {
       policy = Inodes.policyFor(t, request.inode(), "").toString();
     }
     return !policy.isEmpty() && Inodes.policy(policy).ssd()
-        ? topology.space(view, policy)
-        : topology.space(view);
+        ? FreeSpace.space(topology, view, policy)
+        : FreeSpace.space(topology, view);
   }
 
   public MonitorReply.Ssds ssds() {
@@ -36,6 +37,6 @@ public record SpaceQueries(Topology topology, ClusterView view) {
             .max(Map.Entry.comparingByValue())
             .map(Map.Entry::getKey)
             .orElse("mirror-" + Math.min(DEFAULT_SSD_COPIES, disks.length) + "@ssd");
-    return new MonitorReply.Ssds(disks, ssds.space(view, policy));
+    return new MonitorReply.Ssds(disks, FreeSpace.space(ssds, view, policy));
   }
 }

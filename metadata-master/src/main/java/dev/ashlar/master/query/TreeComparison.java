@@ -47,8 +47,8 @@ final class TreeComparison {
   TreeComparison(Tables t, TreeRequest.Compare request) {
     this.t = t;
     this.request = request;
-    from = TreeQueries.subtree(t, request.from());
-    to = TreeQueries.subtree(t, request.to());
+    from = subtree(t, request.from());
+    to = subtree(t, request.to());
     if (from.top() != to.top()) {
       throw new Refusal(ErrorCode.INVALID, "Only two states of one directory can be compared");
     }
@@ -158,5 +158,16 @@ final class TreeComparison {
               return true; // continues the scan
             });
     return rows;
+  }
+
+  /** The tree below a directory, which may be in a snapshot. */
+  static Subtree subtree(Tables t, long directory) {
+    Inodes.directory(t, directory);
+    if (SnapshotIds.slot(directory) == SnapshotIds.LIST_SLOT) {
+      throw new Refusal(
+          ErrorCode.INVALID, Inodes.path(t, directory) + ": name one of these snapshots");
+    }
+    return Subtree.of(
+        t, SnapshotRow.bySlot(t, SnapshotIds.slot(directory)), SnapshotIds.inode(directory));
   }
 }

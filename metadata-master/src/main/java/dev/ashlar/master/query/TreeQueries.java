@@ -16,8 +16,8 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.state.tree.FrozenSettings;
+import dev.ashlar.master.state.tree.QuotaTable;
 import dev.ashlar.master.state.tree.QuotaUse;
-import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.master.state.tree.ReplicaStates;
 import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.master.state.tree.Schedules;
@@ -107,7 +107,8 @@ public final class TreeQueries {
                   .toList());
       case TreeRequest.ListFrozenSettings m -> {
         requireWholeTree(m.directory());
-        yield FrozenSettings.page(subtree(t, m.directory()), m.after(), PAGE_CHARACTERS);
+        yield FrozenSettings.page(
+            TreeComparison.subtree(t, m.directory()), m.after(), PAGE_CHARACTERS);
       }
     };
   }
@@ -133,17 +134,6 @@ public final class TreeQueries {
     if (permissions != null) {
       permissions.requireWholeTree(directory);
     }
-  }
-
-  /** The tree below a directory, which may be in a snapshot. */
-  static Subtree subtree(Tables t, long directory) {
-    Inodes.directory(t, directory);
-    if (SnapshotIds.slot(directory) == SnapshotIds.LIST_SLOT) {
-      throw new Refusal(
-          ErrorCode.INVALID, Inodes.path(t, directory) + ": name one of these snapshots");
-    }
-    return t.subtree(
-        SnapshotRow.bySlot(t, SnapshotIds.slot(directory)), SnapshotIds.inode(directory));
   }
 
   private TreeReply.SafetySnapshots safetySnapshots(long directory, long after) {
@@ -254,7 +244,7 @@ public final class TreeQueries {
     if (!onlyTop || m.inodes().length == 0 || !mayRead(m.directory())) {
       requireWholeTree(m.directory());
     }
-    Subtree tree = subtree(t, m.directory());
+    Subtree tree = TreeComparison.subtree(t, m.directory());
     List<TreeReply.Located> found = new ArrayList<>();
     int examined = 0;
     for (long characters = 0;
@@ -295,16 +285,19 @@ public final class TreeQueries {
             && (permissions == null || permissions.mayReadWholeTree(directory));
     return new TreeReply.TreeUsage(
         known ? UsageLedger.of(t, directory).totals() : null,
-        Quotas.above(t, Upload.limitedLike(t, directory)).entrySet().stream()
+        QuotaTable.above(t, Upload.limitedLike(t, directory)).entrySet().stream()
             .map(quota -> describe(quota.getKey(), quota.getValue()))
             .toList());
   }
 
   private TreeReply.QuotaPage quotas(long after) {
     int limit = TreeRequest.PAGE / 10;
-    List<Found<Quotas.Row>> rows =
+    List<Found<QuotaTable.Row>> rows =
         t.page(
-            Quotas.Row.class, Table.QUOTAS.key(), Table.QUOTAS.key(Math.max(0, after) + 1), limit);
+            QuotaTable.Row.class,
+            Table.QUOTAS.key(),
+            Table.QUOTAS.key(Math.max(0, after) + 1),
+            limit);
     return new TreeReply.QuotaPage(
         rows.stream()
             .filter(found -> mayRead(Keys.number(found.key(), 0)))
@@ -313,7 +306,7 @@ public final class TreeQueries {
         rows.size() < limit ? 0 : Keys.number(rows.getLast().key(), 0));
   }
 
-  private TreeReply.Quota describe(long directory, Quotas.Row quota) {
+  private TreeReply.Quota describe(long directory, QuotaTable.Row quota) {
     return new TreeReply.Quota(
         directory,
         Inodes.path(t, directory),

@@ -7,6 +7,7 @@ import dev.ashlar.master.state.NamespaceQueries;
 import dev.ashlar.master.state.PosixLogCommand;
 import dev.ashlar.master.state.QueryFootprint;
 import dev.ashlar.master.state.access.QueryGuard;
+import dev.ashlar.master.state.posix.DelegationTable;
 import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.posix.QueryTargets;
 import dev.ashlar.master.state.table.Refusal;
@@ -90,18 +91,19 @@ record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted
   /** Fails with RETRY while the answer depends on operations that another client has queued. */
   private void recallDelegations(long client, MasterRequest request, JournalGate.Query query)
       throws AshlarException {
-    List<Delegations.Row> delegations =
+    List<DelegationTable.Row> delegations =
         metadata.read(
             t -> QueryTargets.delegations(t, client, QueryFootprint.of(request).delegations()));
     if (delegations.isEmpty() || leader.rollback().held()) {
       return;
     }
     if (restricted != null
-        && metadata.read(t -> delegations.stream().anyMatch(row -> Delegations.isLapsed(t, row)))) {
+        && metadata.read(
+            t -> delegations.stream().anyMatch(row -> DelegationTable.isLapsed(t, row)))) {
       requirePermission(query); // revoking loses data
     }
-    for (Delegations.Row row : delegations) {
-      if (metadata.read(t -> Delegations.needsRecall(t, row))) {
+    for (DelegationTable.Row row : delegations) {
+      if (metadata.read(t -> DelegationTable.needsRecall(t, row))) {
         var _ = metadata.propose(new PosixLogCommand.RecallDelegation(row.end()));
       }
     }

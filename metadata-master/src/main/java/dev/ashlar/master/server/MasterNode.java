@@ -5,6 +5,7 @@ import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.backup.ScratchDirectory;
 import dev.ashlar.master.backup.ScratchStores;
 import dev.ashlar.master.leader.ClusterStatusBuilder;
+import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.LeadershipMonitor;
 import dev.ashlar.master.leader.content.Migrator;
 import dev.ashlar.master.leader.metadata.Metadata;
@@ -25,6 +26,7 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.internal.job.ProgressMeter;
 import dev.ashlar.protocol.internal.text.ShellWords;
+import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.rpc.RpcSender;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -168,5 +170,10 @@ record MasterNode(
     leadership.close();
     backups.close();
     replicator.close();
+  }
+
+  ClusterStatus currentStatus() {
+    Leader leader = leadership.leader();
+    return leader == null ? status.ofFollower() : leader.status();
   }
 }

@@ -2,6 +2,7 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.master.backup.RestoredTransfer;
 import dev.ashlar.master.leader.Allocator;
+import dev.ashlar.master.leader.HeartbeatHandler;
 import dev.ashlar.master.leader.JobService;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.LifecycleService;
@@ -158,7 +159,7 @@ final class MasterRequestHandler implements RpcHandler {
       leader.credentials().note(sender);
     }
     if (request instanceof MasterRequest.GetStatus) {
-      pooled(r, () -> new MasterReply.StatusReply(node.status().of(node.leadership().leader())));
+      pooled(r, () -> new MasterReply.StatusReply(node.currentStatus()));
       return;
     }
     if (request instanceof MasterRequest.SubmitRoutine m) {
@@ -223,7 +224,7 @@ final class MasterRequestHandler implements RpcHandler {
               r,
               node.replicator().readBarrier(),
               _ -> run(r, () -> finishLater(r, () -> leader.reports().process(b))));
-      case MasterRequest.Heartbeat h -> pooled(r, () -> leader.heartbeats().handle(h));
+      case MasterRequest.Heartbeat h -> pooled(r, () -> new HeartbeatHandler(leader).handle(h));
       case MonitorRequest.ReportTraffic t -> pooled(r, () -> leader.history().reportTraffic(t));
       case MonitorRequest.ReportJob job ->
           pooled(

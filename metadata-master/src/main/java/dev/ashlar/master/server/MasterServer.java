@@ -261,7 +261,7 @@ public final class MasterServer implements AutoCloseable {
 
   /** This master's own view of the masters, without servers and disks. Empty while it starts. */
   public Optional<ClusterStatus> raftStatus() {
-    return Optional.ofNullable(closed ? null : node).map(n -> n.status().of(null));
+    return Optional.ofNullable(closed ? null : node).map(n -> n.status().ofFollower());
   }
 
   /** Makes health warn if no maintenance process runs. Ignored unless this master leads. */

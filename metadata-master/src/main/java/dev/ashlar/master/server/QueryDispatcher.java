@@ -92,7 +92,7 @@ record QueryDispatcher(IdentityService identities) {
           node.metadata().read(t -> leader.scrubs().answer(s, t, leader.tokens()));
 
       case MasterRequest.GetInventory _ ->
-          new MasterReply.InventoryReply(leader.lifecycle().inventory(node.status().of(leader)));
+          new MasterReply.InventoryReply(leader.lifecycle().inventory(leader.status()));
       case MasterRequest.StatFs m -> {
         SpaceQueries space = new SpaceQueries(node.metadata().reload(), leader.view());
         yield node.metadata().read(t -> space.statfs(t, m));

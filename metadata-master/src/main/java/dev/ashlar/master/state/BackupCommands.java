@@ -102,7 +102,7 @@ public record BackupCommands(Changes c) {
   }
 
   void sweep(Continuation.SweepPin m) {
-    if (!BackupPins.sweep(c, m.id())) {
+    if (!c.chunkChanges().sweepPin(m.id())) {
       c.cleanUpLater(m);
     }
   }

@@ -70,7 +70,7 @@ public final class Declarations {
       // New inodes and names. An unnamed file counts against file quotas only once it is named.
       case Command.Mkdir m ->
           newEntry(m.parent())
-              .checking(tree -> tree.checkMkdir(m))
+              .checking(tree -> tree.requireRoomForDirectory(m.parent(), m.name()))
               .rewrittenBy(guard -> guard.creations().permit(m));
       case Command.Mknod m ->
           newFile(m.parent(), m.name()).rewrittenBy(guard -> guard.creations().permit(m));
@@ -97,7 +97,7 @@ public final class Declarations {
               .rewrittenBy(guard -> guard.creations().permit(m));
       case Command.HardLink m ->
           NONE.changing(m.inode(), m.parent())
-              .checking(tree -> tree.checkLink(m))
+              .checking(tree -> tree.requireRoomForLink(m))
               .recalling(targets -> targets.directory(m.parent()).inode(m.inode()))
               .awaiting(new JournalWait.File(m.inode()))
               .needingSpace(true)
@@ -106,7 +106,7 @@ public final class Declarations {
       // Removals and renames.
       case Command.Unlink m ->
           NONE.changing(m.parent())
-              .checking(tree -> tree.checkUnlink(m.parent(), m.name()))
+              .checking(tree -> tree.requireRoomAfterUnlink(m.parent(), m.name()))
               .recalling(targets -> targets.directory(m.parent()))
               .awaiting(MAY_DELETE)
               .permittedBy(guard -> guard.entries().remove(m.parent(), m.name()));
@@ -119,7 +119,7 @@ public final class Declarations {
                   m.unlinks().forEach(each -> guard.entries().remove(each.parent(), each.name())));
       case Command.Detach m ->
           NONE.changing(m.link().parent(), m.log())
-              .checking(tree -> tree.checkUnlink(m.link().parent(), m.link().name()))
+              .checking(tree -> tree.requireRoomAfterUnlink(m.link().parent(), m.link().name()))
               .recalling(targets -> targets.directory(m.link().parent()).inode(m.log()))
               .unlimitedOnly()
               .reaching(m.log());
@@ -129,14 +129,14 @@ public final class Declarations {
               .permittedBy(guard -> guard.entries().remove(m.parent(), m.name()));
       case Command.Rename m ->
           NONE.changing(m.parent(), m.newParent())
-              .checking(tree -> tree.checkRename(m))
+              .checking(tree -> tree.requireRoomForRename(m))
               .recalling(targets ->
                   targets.movedEntry(m.parent(), m.name()).movedEntry(m.newParent(), m.newName()))
               .awaiting(MAY_DELETE)
               .permittedBy(guard -> guard.entries().rename(m));
       case PosixCommand.RenameWithWhiteout m ->
           footprint(m.rename())
-              .checking(tree -> tree.checkRenameWithWhiteout(m.rename()))
+              .checking(tree -> tree.requireRoomForWhiteout(m.rename()))
               .needingSpace(true)
               .rewrittenBy(guard -> guard.creations().permit(m));
 
@@ -183,7 +183,7 @@ public final class Declarations {
               .awaiting(new JournalWait.OtherWriter(m.key().inode()))
               .permittedBy(guard -> guard.setLocks(m));
       case JournalCommand.OpenJournal m ->
-          NONE.checking(tree -> tree.checkOpenJournal(m.inode()))
+          NONE.checking(tree -> tree.requireRoomForJournal(m.inode()))
               .permittedBy(guard -> guard.write(m.inode(), Command.Link.NONE));
 
       // Content. Commits, clones and objects check snapshots and quotas for each file, where it is
@@ -323,7 +323,7 @@ public final class Declarations {
   }
 
   private static Footprint newFile(long parent, String name) {
-    return newEntry(parent).checking(tree -> tree.checkNewEntry(parent, name));
+    return newEntry(parent).checking(tree -> tree.requireRoomForInode(parent, name));
   }
 
   /**

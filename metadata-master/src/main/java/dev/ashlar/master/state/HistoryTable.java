@@ -6,7 +6,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.codec.DecodeException;
 import dev.ashlar.protocol.codec.RecordCodec;
@@ -156,20 +155,5 @@ public record HistoryTable(Tables tables) {
               + ": take it out of service and restart the masters");
     }
     c.counters().skipIds(Math.max(0, highestChunk - c.cluster().nextChunk()) + ID_GAP);
-  }
-
-  /**
-   * Prepares the rows of a backup for new masters: read-only, and without the old roster and pins.
-   */
-  public static void markRestored(WriteTxn txn, long backupTimeMs, long index) {
-    Changes c = new MetadataState().begin(txn, new Tables(txn).cluster().timeNs());
-    c.keys(Table.MASTERS.key(), Integer.MAX_VALUE).forEach(c::delete);
-    new BackupCommands(c).dropAll();
-    c.put(
-        Table.RESTORED_FROM.key(), new Position(new HistoryTable(c).recovery().firstChunk, index));
-    c.put(
-        Table.RECOVERY.key(),
-        new RecoveryRow(true, backupTimeMs, new HistoryTable(c).recovery().firstChunk, true));
-    c.flush();
   }
 }

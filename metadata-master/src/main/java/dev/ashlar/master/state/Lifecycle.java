@@ -138,13 +138,4 @@ public final class Lifecycle {
   public boolean serverRemoved(String server, long startedMs) {
     return server(server).removed() && server(server).removedProcess() == startedMs;
   }
-
-  /** False for the registration of a removed server or disk that still sends heartbeats. */
-  public boolean admits(LogCommand command) {
-    return switch (command) {
-      case LogCommand.RegisterServer s -> !serverRemoved(s.server(), s.startedMs());
-      case LogCommand.RegisterDisk d -> !removed(d.disk());
-      default -> true;
-    };
-  }
 }

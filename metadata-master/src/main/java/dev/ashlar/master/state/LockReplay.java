@@ -5,7 +5,7 @@ import dev.ashlar.master.state.object.ObjectCommands;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.LockClock;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.tree.SnapshotCommands;
+import dev.ashlar.master.state.tree.TreeCommands;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ObjectCommand;
@@ -39,7 +39,7 @@ public final class LockReplay {
           switch (command) {
             case TreeCommand.LockSnapshot m -> {
               long leftMs = Math.max(1, m.now().latestMs() + m.termMs() - now.latestMs());
-              yield new SnapshotCommands(c)
+              yield new TreeCommands(c)
                   .apply(new TreeCommand.LockSnapshot(m.directory(), m.name(), leftMs, now));
             }
             case ObjectCommand.SetRetention m ->

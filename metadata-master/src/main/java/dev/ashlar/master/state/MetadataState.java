@@ -1,59 +1,30 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.LogCommand.ClientCommand;
-import dev.ashlar.master.state.access.CommandGuard;
 import dev.ashlar.master.state.access.RevocationTable;
 import dev.ashlar.master.state.content.BlockCommands;
-import dev.ashlar.master.state.content.ExtentCommands;
-import dev.ashlar.master.state.content.FileCommits;
-import dev.ashlar.master.state.content.Freezing;
 import dev.ashlar.master.state.content.JournalCommands;
 import dev.ashlar.master.state.content.LossCommands;
 import dev.ashlar.master.state.content.Parts;
-import dev.ashlar.master.state.content.WriterCommands;
 import dev.ashlar.master.state.extent.Reclamation;
 import dev.ashlar.master.state.migration.Level1;
 import dev.ashlar.master.state.migration.LevelRaise;
-import dev.ashlar.master.state.migration.OldClones;
-import dev.ashlar.master.state.migration.OldCommits;
-import dev.ashlar.master.state.namespace.Attributes;
-import dev.ashlar.master.state.namespace.DirectoryEntries;
-import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.object.AccessKeyTable;
-import dev.ashlar.master.state.object.ArchiveGuard;
-import dev.ashlar.master.state.object.ObjectCommands;
-import dev.ashlar.master.state.posix.ChangeLog;
 import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.posix.LeaseGrace;
-import dev.ashlar.master.state.posix.PosixCommands;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.state.tree.ProtectionCommands;
-import dev.ashlar.master.state.tree.ProtectionGuard;
-import dev.ashlar.master.state.tree.ReplicaGuard;
-import dev.ashlar.master.state.tree.SafetySnapshots;
+import dev.ashlar.master.state.tree.SafetySnapshotCommands;
 import dev.ashlar.master.state.tree.SnapshotCommands;
-import dev.ashlar.master.state.tree.SnapshotSets;
-import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.master.store.WriteTxn;
-import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.protocol.message.ExtentCommand;
-import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.ObjectCommand;
-import dev.ashlar.protocol.message.PosixCommand;
-import dev.ashlar.protocol.message.TreeCommand;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Objects;
-import java.util.function.BiConsumer;
-import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
@@ -102,10 +73,10 @@ public final class MetadataState {
         };
     Message reply =
         switch (command) {
-          case ClientCommand c -> Sessions.apply(new Tables(txn), c, null, begin);
+          case ClientCommand c -> Sessions.apply(SnapshotView.tables(txn), c, null, begin);
           case AccessCommand.Authenticated a ->
-              Sessions.apply(new Tables(txn), a.command(), a.caller(), begin);
-          default -> decide(begin, changes -> applyLeaderCommand(changes, command));
+              Sessions.apply(SnapshotView.tables(txn), a.command(), a.caller(), begin);
+          default -> Decisions.decide(begin, changes -> applyLeaderCommand(changes, command));
         };
     if (!attempts.isEmpty()) {
       applied.record(attempts.getLast());
@@ -116,115 +87,6 @@ public final class MetadataState {
   /** Starts the changes of one command. */
   public Changes begin(WriteTxn txn, long timeNs) {
     return new Changes(txn, timeNs, budget, Level1::new);
-  }
-
-  /** Runs a command. A {@link Refusal} rolls back everything except the advance of time. */
-  static Message decide(Supplier<Changes> begin, Function<Changes, Message> decision) {
-    return decide(begin, decision, (changes, reply) -> {});
-  }
-
-  /**
-   * @param decision writes the changes of the command and returns its reply
-   * @param after writes the changes that apply whether or not the command was refused
-   */
-  static Message decide(
-      Supplier<Changes> begin,
-      Function<Changes, Message> decision,
-      BiConsumer<Changes, Message> after) {
-    Changes changes = begin.get();
-    Message reply;
-    try {
-      reply = decision.apply(changes);
-    } catch (Refusal refusal) {
-      changes.rollBack();
-      changes = begin.get();
-      reply = changes.reply(refusal);
-    }
-    changes.accept();
-    after.accept(changes, reply);
-    changes.flush();
-    return changes.isUnfinished() ? Continuations.UNFINISHED : reply;
-  }
-
-  /** Applies a client's command that is known not to be a retry. */
-  static Message applyClientCommand(Changes c, long client, Command command) {
-    Footprint footprint = Declarations.footprint(command);
-    ProtectionGuard.requireAllowed(c, command, footprint.changed());
-    new StoreGuard(c).requireAllowed(command);
-    new ArchiveGuard(c).requireAllowed(command, footprint.changed());
-    ReplicaGuard replicas = new ReplicaGuard(c);
-    if (ProtectionGuard.isIgnored(c, command) || replicas.isIgnored(command)) {
-      return new MasterReply.Done();
-    }
-    replicas.requireAllowed(command, footprint.changed());
-    DirectoryEntries names = new DirectoryEntries(c);
-    Namespace namespace = new Namespace(c, names);
-    WriterCommands writers = new WriterCommands(c, names);
-    FileCommits commits = new FileCommits(c, names, client, MetadataState::applyDelegated);
-    OldCommits old = new OldCommits(c, names, client, commits);
-    Message reply =
-        switch (command) {
-          case Command.OpenSession _ -> new MasterReply.Done();
-          case Command.CloseSession _ -> new MasterReply.Done();
-          case Command.Mkdir m -> namespace.mkdirForClient(m);
-          case Command.Create m -> writers.create(client, m);
-          case Command.Mknod m -> writers.mknod(m);
-          case Command.Stage m -> writers.stage(client, m);
-          case Command.AcquireLease m -> writers.acquire(client, m.inode());
-          case CommitFiles m -> commits.apply(m);
-          case Command.Allocate m -> new Level1(c).allocate(client, m);
-          case Command.Commit m -> old.commit(m);
-          case Command.CommitPack m -> old.commit(m);
-          case ExtentCommand.CommitExtents m -> old.commit(m);
-          case PosixCommand.CommitSmallFiles m -> old.commit(m);
-          case Command.ReleaseLease m -> writers.release(client, m);
-          case Command.BreakLease m -> writers.breakLease(m);
-          case Command.Truncate m -> writers.truncate(client, m);
-          case ExtentCommand.CloneRange m when OldClones.applies(c) ->
-              OldClones.apply(c, client, m);
-          case ExtentCommand.Freeze m -> new Freezing(c, names).freeze(m);
-          case ExtentCommand.ReplaceSnapshot m -> new Freezing(c, names).replace(m);
-          case ExtentCommand.UnlinkStoreFiles m -> namespace.unlinkStoreFiles(m);
-          case ExtentCommand m -> new ExtentCommands(c).apply(client, m);
-          case JournalCommand.OpenJournal m -> new JournalCommands(c).open(client, m);
-          case Command.Unlink m -> namespace.unlink(m);
-          case Command.Guarded _ -> throw Preconditions.unguardable(command);
-          case Command.Detach m -> namespace.detach(m);
-          case Command.Rmdir m -> namespace.rmdir(m);
-          case Command.Rename m -> namespace.rename(m);
-          case Command.Symlink m -> namespace.symlink(m);
-          case Command.HardLink m -> namespace.hardLink(m);
-          case Command.SetAttr m -> new Attributes(c).set(m);
-          case Command.SetXattr m -> new Attributes(c).setXattr(m);
-          case Command.RemoveXattr m -> new Attributes(c).removeXattr(m);
-          case ObjectCommand m -> new ObjectCommands(c, names).apply(m);
-          case TreeCommand.CreateSnapshotSet m ->
-              new SnapshotSets(c, part -> applyClientCommand(c, client, part)).create(m);
-          case TreeCommand m -> new SnapshotCommands(c).apply(m);
-          case PosixCommand m -> new PosixCommands(c, writers, namespace).apply(client, m);
-        };
-    ChangeLog.record(c, client, footprint.event(), names.takeChanges());
-    return reply;
-  }
-
-  /** Applies a command that the holder of a delegation has queued in a pack. */
-  static void applyDelegated(Changes c, long client, CommitFiles.Delegated operation, long timeNs) {
-    Command command = Objects.requireNonNull(operation.command());
-    CommandGuard guard = CommandGuard.ifRestricted(c, client);
-    Function<Command, Message> execute = permitted -> applyClientCommand(c, client, permitted);
-    new Delegations(c)
-        .apply(
-            client,
-            operation,
-            timeNs,
-            Declarations.delegations(command),
-            () -> {
-              var _ =
-                  guard == null
-                      ? execute.apply(command)
-                      : guard.apply(
-                          command, () -> Declarations.of(command).permit(guard, command), execute);
-            });
   }
 
   private static Message applyLeaderCommand(Changes c, LogCommand command) {
@@ -239,18 +101,18 @@ public final class MetadataState {
       case ContentLogCommand.Migrate m -> new Level1(c).migrateStep(m.rows());
       case ContentLogCommand.ReclaimExtents m -> m.batches().forEach(new Reclamation(c)::reclaim);
       case ContentLogCommand.PurgeFiles m -> new Reclamation(c).purge(m.inodes());
-      case ContentLogCommand.CountUsage _ -> UsageLedger.countMore(c);
+      case ContentLogCommand.CountUsage _ -> UsageLedger.countMore(c, c.fileMaps()::put);
       case ContentLogCommand.RetainFiles m -> m.files().forEach(new SnapshotCommands(c)::retain);
       case ContentLogCommand.RetireDeleted m -> new Reclamation(c).retire(m.inodes());
       case ContentLogCommand.KeepOrigins m -> new Reclamation(c).keepOrigins(m.frozenFiles());
       case ContentLogCommand.EndLocks m -> new ProtectionCommands(c).endLocks(m.now(), m.due());
       case ContentLogCommand.DropParts m -> Arrays.stream(m.inodes()).forEach(new Parts(c)::drop);
       case ContentLogCommand.DropSafetySnapshots m ->
-          Arrays.stream(m.ids()).forEach(new SafetySnapshots(c)::drop);
+          Arrays.stream(m.ids()).forEach(new SafetySnapshotCommands(c)::drop);
       case ContentLogCommand.SetMaxLock m -> m.max().store(c);
       case BackupLogCommand m -> new BackupCommands(c).apply(m);
       case ContentLogCommand.Continue _ -> {
-        return Continuations.step(c);
+        return ContinuationSteps.step(c);
       }
       case JournalLogCommand m -> {
         return new JournalCommands(c).apply(m);
@@ -313,5 +175,22 @@ public final class MetadataState {
       case LogCommand.Tick _ -> {}
     }
     return new MasterReply.Done();
+  }
+
+  /**
+   * Prepares the rows of a backup for new masters: read-only, and without the old roster and pins.
+   */
+  public static void markRestored(WriteTxn txn, long backupTimeMs, long index) {
+    Changes c = new MetadataState().begin(txn, SnapshotView.tables(txn).cluster().timeNs());
+    c.keys(Table.MASTERS.key(), Integer.MAX_VALUE).forEach(c::delete);
+    new BackupCommands(c).dropAll();
+    c.put(
+        Table.RESTORED_FROM.key(),
+        new HistoryTable.Position(new HistoryTable(c).recovery().firstChunk(), index));
+    c.put(
+        Table.RECOVERY.key(),
+        new HistoryTable.RecoveryRow(
+            true, backupTimeMs, new HistoryTable(c).recovery().firstChunk(), true));
+    c.flush();
   }
 }

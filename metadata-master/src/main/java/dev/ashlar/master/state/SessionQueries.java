@@ -1,6 +1,6 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.master.state.posix.LeaseGrace;
+import dev.ashlar.master.state.posix.GraceTable;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
@@ -23,7 +23,7 @@ public record SessionQueries(Tables t) {
 
   /** Those of {@code epochs} that are client leases in their grace period. */
   public long[] lapsedEpochs(long[] epochs) {
-    return Arrays.stream(epochs).filter(epoch -> LeaseGrace.isLapsed(t, epoch)).toArray();
+    return Arrays.stream(epochs).filter(epoch -> GraceTable.isLapsed(t, epoch)).toArray();
   }
 
   /** Returns the epochs of all open leases. */

@@ -10,6 +10,7 @@ import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Encoding;
+import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
@@ -66,7 +67,7 @@ final class Sessions {
     if (wrong != null) {
       return wrong;
     }
-    return MetadataState.decide(
+    return Decisions.decide(
         begin,
         changes ->
             c.noSpace().isEmpty()
@@ -92,11 +93,11 @@ final class Sessions {
     Command bare = c.command().unguarded();
     Declaration declared = Declarations.of(bare);
     Footprint footprint = declared.footprint();
-    footprint.changed().forEach(TreeGuard::requireLive);
+    footprint.changed().forEach(Inodes::requireLive);
     CommandGuard guard = CommandGuard.ifRestricted(changes, c.client());
     Function<Command, Message> apply =
         command -> {
-          new TreeGuard(changes).check(footprint.quotas());
+          TreeGuard.run(changes, footprint.quotas());
           // A snapshot need not revoke a lapsed delegation, which would lose its queued operations.
           boolean snapshot = footprint.journals() instanceof Footprint.JournalWait.Tree;
           ErrorReply revoked =
@@ -109,9 +110,7 @@ final class Sessions {
               revoked != null
                   ? revoked
                   : new LeaseGrace(changes).clearWay(footprint.lapsedLeases());
-          return retry != null
-              ? retry
-              : MetadataState.applyClientCommand(changes, c.client(), command);
+          return retry != null ? retry : ClientCommands.apply(changes, c.client(), command);
         };
     if (guard == null) {
       return apply.apply(bare);
@@ -125,7 +124,7 @@ final class Sessions {
   }
 
   private static Message withoutSession(ClientCommand c, Supplier<Changes> begin) {
-    MetadataState.decide(begin, _ -> new MasterReply.Done());
+    Decisions.decide(begin, _ -> new MasterReply.Done());
     if (c.command() instanceof Command.CloseSession) {
       return new MasterReply.Done(); // a retry of a successful close
     }

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
@@ -102,7 +103,7 @@ final class ArchiveFormatTest {
   private static void assertComplete(MemoryStore store) {
     assertEquals(LAST_INDEX, store.applied().index());
     try (ReadTxn txn = store.read()) {
-      Tables t = new Tables(txn);
+      Tables t = SnapshotView.tables(txn);
       assertEquals(
           6, t.inode(t.entry(t.entry(Attr.ROOT, "first").inode(), "file").inode()).attr().size());
       assertNotNull(t.entry(Attr.ROOT, "last"));

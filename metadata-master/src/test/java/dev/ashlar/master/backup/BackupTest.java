@@ -127,9 +127,9 @@ final class BackupTest {
     Path master = dir.resolve("master");
     assertThrows(
         AshlarException.class,
-        () -> RestoredDirectory.create(Files.createFile(dir.resolve("bad")), master));
+        () -> RecoveredState.restore(Files.createFile(dir.resolve("bad")), master));
     assertThrows(AshlarException.class, () -> RestoredDirectory.pendingBackup(master));
-    RestoredDirectory.create(file, master);
+    RecoveredState.restore(file, master);
     assertTrue(RestoredDirectory.pendingBackup(master).contains("log index 0"));
   }
 
@@ -137,7 +137,7 @@ final class BackupTest {
   void restoredMasterFormsNoClusterWithAnEmptyOne() throws IOException {
     fill(3, 4);
     BackupFile.write(file, this::page);
-    RestoredDirectory.create(file, dir.resolve("a"));
+    RecoveredState.restore(file, dir.resolve("a"));
     List<MasterConfig.Peer> peers = List.of(peer("a"), peer("b"));
     try (MasterServer a = start(peers, 0);
         MasterServer b = start(peers, 1)) {

@@ -13,7 +13,7 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.table.DiskSite;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
@@ -242,7 +242,7 @@ class DiskAdmissionTest {
   private void apply(LogCommand command) {
     try (WriteTxn txn = store.write()) {
       assertEquals(new MasterReply.Done(), new MetadataState().apply(txn, command, 1));
-      topology = Topology.load(new Tables(txn));
+      topology = Topology.load(SnapshotView.tables(txn));
       txn.setApplied(new Applied(1, 1));
       txn.commit();
     }

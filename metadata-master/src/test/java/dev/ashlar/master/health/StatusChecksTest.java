@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.internal.health.HealthCode;
@@ -171,7 +171,7 @@ final class StatusChecksTest {
   void logsEachChangeOnceAtItsLevel() {
     List<String> lines = new ArrayList<>();
     try (ReadTxn txn = new MemoryStore().read()) {
-      Topology topology = Topology.load(new Tables(txn));
+      Topology topology = Topology.load(SnapshotView.tables(txn));
       ClusterEventLog log =
           new ClusterEventLog(topology, (level, line) -> lines.add(level + " " + line), _ -> {});
       for (String state :

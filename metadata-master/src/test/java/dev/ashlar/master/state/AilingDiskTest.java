@@ -18,7 +18,7 @@ import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.SpacePressure;
 import dev.ashlar.master.state.Lifecycle.DiskMode;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
@@ -46,8 +46,8 @@ final class AilingDiskTest {
   }
 
   private Optional<LifecycleActions.Decision> evacuation() {
-    return cluster.world.read(
-        txn -> new LifecycleActions(new Tables(txn), cluster.view(), false).evacuateDisk(slow));
+    return cluster.world.read(txn ->
+        new LifecycleActions(SnapshotView.tables(txn), cluster.view(), false).evacuateDisk(slow));
   }
 
   @Test

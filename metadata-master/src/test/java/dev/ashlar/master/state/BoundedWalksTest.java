@@ -11,7 +11,7 @@ import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.state.tree.SnapshotFence;
 import dev.ashlar.master.store.CountingTxn;
@@ -355,7 +355,7 @@ final class BoundedWalksTest {
     }
     ReclaimPlanner planner = new ReclaimPlanner(new ReadPins(0, () -> w.nowNs));
     try (CountingTxn txn = new CountingTxn(w.store.write())) {
-      planner.plan(new Tables(txn));
+      planner.plan(SnapshotView.tables(txn));
       assertTrue(txn.rows() < 200_000, txn.rows() + " rows");
     }
     w.reclaim();

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.ClusterView.DiskView;
+import dev.ashlar.master.placement.FreeSpace;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.SpacePressure;
 import dev.ashlar.master.placement.Topology;
@@ -45,7 +46,7 @@ final class CapacityTest {
     }
     c.settle();
     int spread = c.mostBlocksOnOneHost();
-    long promised = c.topology().space(c.view()).usableFreeBytes();
+    long promised = FreeSpace.space(c.topology(), c.view()).usableFreeBytes();
     long chunks = promised / c.world.policy.chunkBytes();
     for (int i = 0; i < chunks; i++) {
       c.write(1);
@@ -53,7 +54,7 @@ final class CapacityTest {
     }
     assertEquals(chunks, c.settle().totals().whole());
     assertEquals(spread, c.mostBlocksOnOneHost());
-    MasterReply.Space after = c.topology().space(c.view());
+    MasterReply.Space after = FreeSpace.space(c.topology(), c.view());
     assertEquals(
         chunks * c.world.policy.chunkBytes(), after.usableBytes() - after.usableFreeBytes());
     assertTrue(after.usableFreeBytes() < promised / 20, after::toString);
@@ -94,16 +95,18 @@ final class CapacityTest {
   void aSharedFileSystemCountsOnceAndForeignDataIsNotUsedSpace() {
     Topology topology = PlannedCluster.of("rs-6-3", 10, 1).topology();
     MasterReply.Space space =
-        topology.space(_ ->
-            new DiskView(
-                Health.UP,
-                "address",
-                10_000 * MIB,
-                3_216 * MIB,
-                MIB,
-                7,
-                3_216 * MIB,
-                Ailment.NONE));
+        FreeSpace.space(
+            topology,
+            _ ->
+                new DiskView(
+                    Health.UP,
+                    "address",
+                    10_000 * MIB,
+                    3_216 * MIB,
+                    MIB,
+                    7,
+                    3_216 * MIB,
+                    Ailment.NONE));
     assertEquals(3_216 * MIB, space.rawFreeBytes());
     assertEquals(10 * MIB, space.rawBytes() - space.rawFreeBytes());
     assertEquals(
@@ -115,7 +118,7 @@ final class CapacityTest {
   @Test
   void nothingFitsOnFewerDisksThanThePolicyNeeds() {
     PlannedCluster c = PlannedCluster.of("rs-6-3", 2, 4);
-    assertEquals(0, c.topology().space(c.view()).usableFreeBytes());
+    assertEquals(0, FreeSpace.space(c.topology(), c.view()).usableFreeBytes());
   }
 
   @ParameterizedTest
@@ -137,7 +140,7 @@ final class CapacityTest {
     assertEquals(ErrorCode.NO_SPACE, full.code());
     assertEquals(0, c.settle().totals().degraded());
     assertEquals(3, c.mostBlocksOnOneHost());
-    assertEquals(0, c.topology().space(c.view()).usableFreeBytes());
+    assertEquals(0, FreeSpace.space(c.topology(), c.view()).usableFreeBytes());
   }
 
   @Test
@@ -148,7 +151,8 @@ final class CapacityTest {
     }
     c.addDisks("small", "", 1, 50 * MIB);
     c.settle();
-    long chunks = c.topology().space(c.view()).usableFreeBytes() / c.world.policy.chunkBytes();
+    long chunks =
+        FreeSpace.space(c.topology(), c.view()).usableFreeBytes() / c.world.policy.chunkBytes();
     assertEquals(63, chunks, "12 disks with 376 MiB and one with 33, in chunks of 72 MiB");
     AshlarException full =
         assertThrows(

@@ -8,6 +8,7 @@ import dev.ashlar.master.healing.HealingPlanner;
 import dev.ashlar.master.healing.Stall;
 import dev.ashlar.master.placement.BalanceStrategy;
 import dev.ashlar.master.placement.ClusterView.DiskView;
+import dev.ashlar.master.placement.FreeSpace;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.placement.Topology;
@@ -73,7 +74,7 @@ final class ConvergenceTest {
             best, cost(t, Arrays.stream(group.members()).boxed().toList()), "seed " + seed);
         assertEquals(0, Arrays.stream(group.replacements()).sum(), "seed " + seed);
       }
-      assertTrue(t.space(c.view()).usableFreeBytes() > 0, "seed " + seed);
+      assertTrue(FreeSpace.space(t, c.view()).usableFreeBytes() > 0, "seed " + seed);
     }
   }
 

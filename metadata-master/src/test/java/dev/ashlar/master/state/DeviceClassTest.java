@@ -9,13 +9,14 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.lifecycle.LifecycleActions;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.ClusterView.DiskView;
+import dev.ashlar.master.placement.FreeSpace;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
@@ -94,8 +95,8 @@ class DeviceClassTest {
             AshlarException.class,
             () -> onSsds(view).choose(ON_SSDS, 1, new long[0], new Random(1)));
     assertEquals(ErrorCode.NO_SPACE, e.code());
-    assertEquals(0, topology.space(view, ON_SSDS.toString()).usableFreeBytes());
-    assertEquals(6L << 32, topology.space(view).rawFreeBytes());
+    assertEquals(0, FreeSpace.space(topology, view, ON_SSDS.toString()).usableFreeBytes());
+    assertEquals(6L << 32, FreeSpace.space(topology, view).rawFreeBytes());
   }
 
   @Test
@@ -116,7 +117,7 @@ class DeviceClassTest {
     cluster.health.put(ssds[0], Health.LOST);
     try (ReadTxn txn = w.store.read()) {
       String message =
-          new LifecycleActions(new Tables(txn), cluster.view(), false)
+          new LifecycleActions(SnapshotView.tables(txn), cluster.view(), false)
               .failDisk(DiskName.id(ssds[1]))
               .message();
       assertTrue(message.contains("mirror-3@ssd need 2 SSDs and will fail"), message);

@@ -10,6 +10,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.DeletionRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.BlockKey;
@@ -93,7 +94,7 @@ final class DiskRecord {
 
   /** Asserts that every block that the masks list as present exists. */
   void checkBlocks(ReadTxn txn) {
-    Tables t = new Tables(txn);
+    Tables t = SnapshotView.tables(txn);
     for (ChunkRow row : Invariants.committedChunks(t)) {
       GroupRow g = t.groupOf(row);
       for (int i = 0; i < policy.width(); i++) {
@@ -110,7 +111,7 @@ final class DiskRecord {
   /** Asserts that exactly the allocated, unreferenced and undeleted versions await deletion. */
   void checkDeletions(ReadTxn txn) {
     Set<DeletionKey> queued = new HashSet<>();
-    new Tables(txn)
+    SnapshotView.tables(txn)
         .all(DeletionRow.class, Table.DELETIONS.key())
         .forEach(f ->
             queued.add(

@@ -12,6 +12,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.query.ExtentQueries;
+import dev.ashlar.master.state.table.ChunkUsers;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
@@ -228,7 +229,7 @@ final class ExtentCommandsTest {
     assertEquals(List.of(new Extent(0, 16 * UNIT, 0, 0)), x.extents(copy).extents());
     assertEquals(1, chunks());
     long chunk = x.extents(inode).chunks().getFirst().place().chunk();
-    assertEquals(List.of(inode, copy), w.tables(t -> t.filesOfChunk(1, chunk, 10)));
+    assertEquals(List.of(inode, copy), w.tables(t -> new ChunkUsers(t).filesOfChunk(1, chunk, 10)));
   }
 
   @Test

@@ -10,7 +10,7 @@ import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.query.ExtentQueries;
 import dev.ashlar.master.state.migration.Migration;
 import dev.ashlar.master.state.table.OldLevel;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.FeatureLevel;
@@ -195,7 +195,7 @@ final class ExtentWorld implements AutoCloseable {
 
   <T> T query(Function<ExtentQueries, T> query) {
     return w.read(
-        txn -> query.apply(new ExtentQueries(new Tables(txn), VIEW, StateFixture.TOKENS)));
+        txn -> query.apply(new ExtentQueries(SnapshotView.tables(txn), VIEW, StateFixture.TOKENS)));
   }
 
   Extents extents(long inode) {

@@ -13,7 +13,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.query.TreeQueries;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.master.store.MemoryStore;
@@ -345,7 +345,7 @@ class FrozenFilesTest {
     try (MemoryStore store = new MemoryStore();
         WriteTxn txn = store.write()) {
       RecordedLog.replay("7-frozen", new MetadataState(4), txn);
-      assertEquals(4, new Tables(txn).keys(Table.ORIGINS.key(), 9).size());
+      assertEquals(4, SnapshotView.tables(txn).keys(Table.ORIGINS.key(), 9).size());
       Invariants.check(txn);
     }
   }

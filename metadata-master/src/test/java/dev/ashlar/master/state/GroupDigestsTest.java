@@ -9,6 +9,7 @@ import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.table.DigestRow;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
@@ -51,7 +52,7 @@ final class GroupDigestsTest {
       }
       try (ReadTxn txn = w.store.read()) {
         Invariants.check(txn);
-        withDigests += GroupDigests.stored(new Tables(txn), 100, 1) == null ? 0 : 1;
+        withDigests += GroupDigests.stored(SnapshotView.tables(txn), 100, 1) == null ? 0 : 1;
       }
     }
     assertTrue(withDigests > 250, "the first computation ended");

@@ -22,7 +22,7 @@ import dev.ashlar.master.state.LogCommand.BlocksRebuilt;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.GroupRow;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.BlockKey;
@@ -70,7 +70,7 @@ final class HealingPlannerTest {
     try (ReadTxn txn = w.store.read()) {
       if (settled) {
         planner.plan(
-            new Tables(txn),
+            SnapshotView.tables(txn),
             w.topology(),
             d -> TestView.UP,
             List.of(),
@@ -80,7 +80,8 @@ final class HealingPlannerTest {
         settled = false;
       }
       nowNs += 4_000_000_000L;
-      return planner.plan(new Tables(txn), w.topology(), view, List.of(), t -> false, room, nowNs);
+      return planner.plan(
+          SnapshotView.tables(txn), w.topology(), view, List.of(), t -> false, room, nowNs);
     }
   }
 

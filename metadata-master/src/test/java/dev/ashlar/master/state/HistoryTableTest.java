@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.state.HistoryTable.Stamp;
 import dev.ashlar.master.state.table.OldLevel;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
@@ -36,13 +36,13 @@ final class HistoryTableTest {
 
   private static Stamp stamp(MemoryStore store, long leader) {
     try (ReadTxn txn = store.read()) {
-      return new HistoryTable(new Tables(txn)).stamp(leader).orElseThrow();
+      return new HistoryTable(SnapshotView.tables(txn)).stamp(leader).orElseThrow();
     }
   }
 
   private static boolean covers(MemoryStore store, Stamp stamp) {
     try (ReadTxn txn = store.read()) {
-      return new HistoryTable(new Tables(txn)).covers(stamp);
+      return new HistoryTable(SnapshotView.tables(txn)).covers(stamp);
     }
   }
 

@@ -28,6 +28,7 @@ import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Rows.PackRow;
 import dev.ashlar.master.state.table.Rows.SliceRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.store.ReadTxn;
@@ -50,7 +51,7 @@ final class Invariants {
   private final Map<Long, InodeRow> inodes = new TreeMap<>();
 
   private Invariants(ReadTxn txn) {
-    this.t = new Tables(txn);
+    this.t = SnapshotView.tables(txn);
     t.all(InodeRow.class, Table.INODES.key())
         .forEach(f -> inodes.put(f.row().attr().inode(), f.row()));
   }
@@ -299,7 +300,7 @@ final class Invariants {
 
   /** Returns every (group, chunk, version) that a file or a writer references. */
   static Set<DeletionKey> live(ReadTxn txn) {
-    Tables t = new Tables(txn);
+    Tables t = SnapshotView.tables(txn);
     Set<DeletionKey> live = new HashSet<>();
     committedChunks(t)
         .forEach(row -> live.add(new DeletionKey(row.group(), row.chunk(), row.version())));

@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
@@ -28,9 +29,9 @@ final class Level1ReplayTest {
         WriteTxn txn = store.write()) {
       RecordedLog.replay("1", state, txn);
       Map<Long, List<ExtentRow>> before = extents(txn);
-      assertTrue(new Tables(txn).unmigratedChunks(10) > 5);
+      assertTrue(SnapshotView.tables(txn).unmigratedChunks(10) > 5);
       state.apply(txn, new ContentLogCommand.RaiseLevel(OldLevel.EXTENTS), 0);
-      while (new Tables(txn).unmigratedChunks(1) > 0) {
+      while (SnapshotView.tables(txn).unmigratedChunks(1) > 0) {
         state.apply(txn, new ContentLogCommand.Migrate(2), 0);
         Invariants.check(txn);
         assertEquals(before, extents(txn));
@@ -39,7 +40,7 @@ final class Level1ReplayTest {
   }
 
   private static Map<Long, List<ExtentRow>> extents(ReadTxn txn) {
-    Tables t = new Tables(txn);
+    Tables t = SnapshotView.tables(txn);
     return t.all(InodeRow.class, Table.INODES.key()).stream()
         .map(f -> f.row().attr())
         .filter(a -> a.type() == FileType.FILE)

@@ -12,7 +12,7 @@ import dev.ashlar.master.lifecycle.DrainProgress;
 import dev.ashlar.master.lifecycle.LifecycleActions;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.PlacementSettings;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.DiskHold;
@@ -41,7 +41,7 @@ final class LifecycleTest {
   private String run(boolean force, Action action) throws AshlarException {
     LifecycleActions.Decision decision;
     try (ReadTxn txn = c.world.store.read()) {
-      decision = action.on(new LifecycleActions(new Tables(txn), c.view(), force));
+      decision = action.on(new LifecycleActions(SnapshotView.tables(txn), c.view(), force));
     }
     StateFixture.done(c.world.apply(decision.command()));
     return decision.message();
@@ -143,13 +143,13 @@ final class LifecycleTest {
     List<DiskHold> holds = List.of(new DiskHold("h1", "/d4096", 0x1000, "not mounted", true));
     c.setHost("h1", Health.SUSPECT);
     try (ReadTxn txn = c.world.store.read()) {
-      LifecycleActions actions = new LifecycleActions(new Tables(txn), c.view(), false);
+      LifecycleActions actions = new LifecycleActions(SnapshotView.tables(txn), c.view(), false);
       assertEquals(holds.getFirst(), actions.acceptable("h1:/d4096/", holds));
       c.setHost("h3", Health.LOST);
       assertThrows(AshlarException.class, () -> actions.acceptable("1000", holds));
       assertEquals(
           holds.getFirst(),
-          new LifecycleActions(new Tables(txn), c.view(), true).acceptable("1000", holds));
+          new LifecycleActions(SnapshotView.tables(txn), c.view(), true).acceptable("1000", holds));
     }
   }
 }

@@ -10,7 +10,7 @@ import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.SingleCopies;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.HealthReport.Tolerance;
@@ -53,12 +53,13 @@ final class LossAnalysisTest {
   private FailureTolerance tolerance(int budget) {
     return world.read(txn ->
         new FailureTolerance(
-            new Tables(txn),
-            Topology.load(new Tables(txn)),
+            SnapshotView.tables(txn),
+            Topology.load(SnapshotView.tables(txn)),
             view,
             machines,
             budget,
-            new SingleCopies().check(new Tables(txn), Topology.load(new Tables(txn)))));
+            new SingleCopies()
+                .check(SnapshotView.tables(txn), Topology.load(SnapshotView.tables(txn)))));
   }
 
   private List<String> warnings() {
@@ -67,13 +68,13 @@ final class LossAnalysisTest {
 
   private LossAnalysis.Impact impact(Set<Long> disks) {
     return world.read(txn ->
-        new LossAnalysis(new Tables(txn), Topology.load(new Tables(txn)), view)
+        new LossAnalysis(SnapshotView.tables(txn), Topology.load(SnapshotView.tables(txn)), view)
             .impact(disks, disks));
   }
 
   private RiskPage page(Set<Long> disks, RiskPage.Cursor from, int chunks, int files) {
     return world.read(txn ->
-        new LossAnalysis(new Tables(txn), Topology.load(new Tables(txn)), view)
+        new LossAnalysis(SnapshotView.tables(txn), Topology.load(SnapshotView.tables(txn)), view)
             .unreadable(disks, from, chunks, files));
   }
 

@@ -10,7 +10,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
@@ -62,7 +62,7 @@ final class NamespaceTest {
 
   private AshlarException fails(StateFixture.Query<NamespaceQueries, ?> query) {
     return w.read(txn ->
-        assertThrows(Refusal.class, () -> query.on(new NamespaceQueries(new Tables(txn))))
+        assertThrows(Refusal.class, () -> query.on(new NamespaceQueries(SnapshotView.tables(txn))))
             .exception());
   }
 

@@ -15,7 +15,7 @@ import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.Acl;
@@ -524,7 +524,7 @@ class PermissionsTest {
 
   private Message query(Caller caller, MasterRequest request) {
     try (ReadTxn txn = w.store.read()) {
-      return new QueryGuard(new Tables(txn), caller).answer(request);
+      return new QueryGuard(SnapshotView.tables(txn), caller).answer(request);
     } catch (Refusal refusal) {
       return refusal.reply();
     }

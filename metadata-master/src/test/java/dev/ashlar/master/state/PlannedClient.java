@@ -3,6 +3,7 @@ package dev.ashlar.master.state;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.FreeSpace;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.SpaceReserve;
@@ -38,7 +39,7 @@ final class PlannedClient {
   }
 
   MasterReply.Space df() {
-    return cluster.topology().space(cluster.view(), policy.toString());
+    return FreeSpace.space(cluster.topology(), cluster.view(), policy.toString());
   }
 
   long freeBytes() {

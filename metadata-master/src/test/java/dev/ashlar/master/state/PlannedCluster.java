@@ -15,7 +15,7 @@ import dev.ashlar.master.placement.Spread;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.DiskRow;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
@@ -135,7 +135,7 @@ final class PlannedCluster {
   }
 
   LifecycleActions actions(boolean force) {
-    return new LifecycleActions(new Tables(world.store.read()), view(), force);
+    return new LifecycleActions(SnapshotView.tables(world.store.read()), view(), force);
   }
 
   Topology topology() {
@@ -198,7 +198,13 @@ final class PlannedCluster {
     HealingPlanner.Plan plan =
         world.read(txn ->
             planner.plan(
-                new Tables(txn), topology(), view(), List.of(), _ -> false, _ -> true, nowNs));
+                SnapshotView.tables(txn),
+                topology(),
+                view(),
+                List.of(),
+                _ -> false,
+                _ -> true,
+                nowNs));
     plan.commands().forEach(command -> StateFixture.done(world.apply(command)));
     world.apply(
         new LogCommand.BlocksRebuilt(

@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.health.ReplicationJobs;
 import dev.ashlar.master.state.table.OldLevel;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.tree.ReplicaStates;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
@@ -75,7 +75,7 @@ final class ReplicaRolesTest {
 
   private List<Role> roles() {
     try (ReadTxn txn = w.store.read()) {
-      return ReplicaStates.all(new Tables(txn)).stream().map(ReplicaState::role).toList();
+      return ReplicaStates.all(SnapshotView.tables(txn)).stream().map(ReplicaState::role).toList();
     }
   }
 
@@ -99,8 +99,8 @@ final class ReplicaRolesTest {
                     "site", 0, Role.COPY, 0, 3, "site", settings, 0, List.of(), List.of(), true))));
     round("r1", CopyHolds.COPY);
     try (ReadTxn txn = w.store.read()) {
-      assertEquals(List.of(), ReplicationJobs.problems(new Tables(txn), 60_000));
-      String late = ReplicationJobs.problems(new Tables(txn), 300_000).toString();
+      assertEquals(List.of(), ReplicationJobs.problems(SnapshotView.tables(txn), 60_000));
+      String late = ReplicationJobs.problems(SnapshotView.tables(txn), 300_000).toString();
       assertTrue(late.contains("no complete round"), late);
     }
   }

@@ -302,7 +302,7 @@ class SafetySnapshotsTest {
     assertEquals(
         List.of(true, false),
         w.tables(t -> {
-          Subtree tree = t.subtree(SnapshotRow.byId(t, id), Attr.ROOT);
+          Subtree tree = Subtree.of(t, SnapshotRow.byId(t, id), Attr.ROOT);
           return List.of(tree.contains(file), tree.contains(volume));
         }));
   }

@@ -10,7 +10,7 @@ import dev.ashlar.master.query.TreeQueries;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.SnapshotRow;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.AshlarException;
@@ -117,7 +117,7 @@ class SnapshotLocksTest {
   private Map<String, List<String>> listed(Caller caller) {
     MasterReply page =
         w.read(txn ->
-            new TreeQueries(new Tables(txn), caller)
+            new TreeQueries(SnapshotView.tables(txn), caller)
                 .answer(new TreeRequest.ListProtections(0, "", new byte[0])));
     return ((TreeReply.ProtectionPage) page)
         .protections().stream()

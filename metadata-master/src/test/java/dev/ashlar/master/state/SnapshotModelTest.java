@@ -12,7 +12,7 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows;
 import dev.ashlar.master.state.table.SnapshotRow;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.ErrorCode;
@@ -343,7 +343,7 @@ class SnapshotModelTest {
   private Stream<Difference> compare(long from, long to, boolean entries) {
     TreeRequest request = new TreeRequest.Compare(from, to, entries, new byte[0]);
     return ((TreeReply.Differences)
-            w.read(txn -> new TreeQueries(new Tables(txn), null).answer(request)))
+            w.read(txn -> new TreeQueries(SnapshotView.tables(txn), null).answer(request)))
         .differences().stream();
   }
 

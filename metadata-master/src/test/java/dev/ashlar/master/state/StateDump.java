@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.message.Attr;
@@ -24,8 +25,8 @@ final class StateDump {
 
   /** Asserts that the state equals the model. */
   static void mustEqual(NaiveFs model, ReadTxn txn) {
-    NamespaceQueries q = new NamespaceQueries(new Tables(txn));
-    Tables t = new Tables(txn);
+    NamespaceQueries q = new NamespaceQueries(SnapshotView.tables(txn));
+    Tables t = SnapshotView.tables(txn);
     assertEquals(model.nodes.size(), t.keys(Table.INODES.key(), Integer.MAX_VALUE).size());
     model.nodes.forEach((inode, n) -> {
       Attr a = Inodes.existing(t, inode).attr();

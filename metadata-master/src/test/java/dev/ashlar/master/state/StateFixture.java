@@ -13,6 +13,7 @@ import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.CountingTxn;
@@ -315,7 +316,7 @@ final class StateFixture implements AutoCloseable {
   }
 
   <T> T tables(Function<Tables, T> query) {
-    return read(txn -> query.apply(new Tables(txn)));
+    return read(txn -> query.apply(SnapshotView.tables(txn)));
   }
 
   /** A query that may fail. */

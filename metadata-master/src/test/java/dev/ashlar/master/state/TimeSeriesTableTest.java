@@ -12,7 +12,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.master.state.LogCommand.AppendTimeSeries;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.internal.capacity.HistoryPeriod;
@@ -115,7 +115,7 @@ class TimeSeriesTableTest {
     try (MemoryStore store = new MemoryStore();
         WriteTxn txn = store.write()) {
       RecordedLog.replay("7-history", new MetadataState(), txn);
-      TimeSeriesTable table = new TimeSeriesTable(new Tables(txn));
+      TimeSeriesTable table = new TimeSeriesTable(SnapshotView.tables(txn));
       assertEquals(List.of(point(START_MS, 50, 10), full), table.points(DAY, full.timeMs()));
     }
   }

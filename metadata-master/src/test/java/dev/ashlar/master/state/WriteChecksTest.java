@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.WriteChecks;
 import dev.ashlar.master.placement.DiskAdvice;
+import dev.ashlar.master.placement.FreeSpace;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
@@ -44,7 +45,7 @@ final class WriteChecksTest {
   void oneFullHostMakesTheClusterFullAlthoughOtherDisksHaveSpace() {
     PlannedCluster c = PlannedCluster.of("rs-4-2", 3, 3);
     c.setHost("h1", Health.FULL);
-    assertEquals(0, c.topology().space(c.view()).usableFreeBytes());
+    assertEquals(0, FreeSpace.space(c.topology(), c.view()).usableFreeBytes());
     assertEquals(List.of("CLUSTER_FULL"), codes(c));
   }
 

@@ -22,7 +22,7 @@ import dev.ashlar.host.admin.RecoverySources;
 import dev.ashlar.host.admin.RecoverySurvey;
 import dev.ashlar.host.admin.RunningMasters;
 import dev.ashlar.maintenance.ArchiveWaits;
-import dev.ashlar.master.backup.RestoredDirectory;
+import dev.ashlar.master.backup.RecoveredState;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.master.server.Rejoin;
@@ -362,7 +362,7 @@ class LostMastersTest {
   /** The backup stands for an archive that lacks the last seconds. */
   private void goBackTo(Path backup) throws Exception {
     loseMasters();
-    RestoredDirectory.create(backup, cluster.masterDir(1));
+    RecoveredState.restore(backup, cluster.masterDir(1));
     cluster.start();
     cluster.run("metadata", "accept", "--yes").mustSucceed();
   }
@@ -375,7 +375,7 @@ class LostMastersTest {
       long later = fs.mkdirs("/later", 0755).inode();
       assertTrue(new ArchiveWaits(fs.admin()).awaitCurrent().isPresent());
       loseMasters();
-      RestoredDirectory.create(backup, cluster.masterDir(1));
+      RecoveredState.restore(backup, cluster.masterDir(1));
       cluster.start();
       assertFalse(new RecoveryCompletion(fs, terminal).run(Confirmation.GIVEN), printed());
 

@@ -9,7 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.host.admin.RecoveryCompletion;
-import dev.ashlar.master.backup.RestoredDirectory;
+import dev.ashlar.master.backup.RecoveredState;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -116,7 +116,7 @@ final class MetadataRecoveryTest {
       cluster.stopMasters();
       assertThrows(
           AshlarException.class,
-          () -> RestoredDirectory.create(Path.of(backup), cluster.masterDir(1)));
+          () -> RecoveredState.restore(Path.of(backup), cluster.masterDir(1)));
       LocalCluster.deleteTree(dir.resolve("masters"));
       for (int i = 1; i <= 3; i++) {
         cluster
@@ -165,7 +165,7 @@ final class MetadataRecoveryTest {
       InProcessCluster.await("the drain", () -> Collections.disjoint(holders, holders(fs)));
       cluster.stopMasters();
       LocalCluster.deleteTree(cluster.masterDir(1));
-      RestoredDirectory.create(backup, cluster.masterDir(1));
+      RecoveredState.restore(backup, cluster.masterDir(1));
       cluster.start();
       fs.admin().recovery(new RecoveryRequest.Accept(), MasterReply.Text.class);
       InProcessCluster.await(
@@ -190,12 +190,12 @@ final class MetadataRecoveryTest {
       assertFalse(fs.admin().journals().isEmpty());
       cluster.stopMasters();
       LocalCluster.deleteTree(cluster.masterDir(1));
-      RestoredDirectory.create(backup, cluster.masterDir(1));
+      RecoveredState.restore(backup, cluster.masterDir(1));
       cluster.start();
       RecoveryReply.State earlier = recoveryState(fs);
       cluster.stopMasters();
       LocalCluster.deleteTree(cluster.masterDir(1));
-      RestoredDirectory.create(backup, cluster.masterDir(1));
+      RecoveredState.restore(backup, cluster.masterDir(1));
       cluster.start();
       RecoveryReply.State seen = recoveryState(fs);
       assertEquals(earlier.backupTimeMs(), seen.backupTimeMs());

@@ -251,7 +251,7 @@ class LayeringTest {
   static final ArchRule CLIENT_INTERNALS_DO_NOT_USE_THE_API =
       never("dev.ashlar.client.internal..", "dev.ashlar.client", "dev.ashlar.client.nio");
 
-  /** Within the state machine, only the dispatcher of commands does. */
+  /** Within the state machine, only the dispatchers of commands do. */
   @ArchTest
   static final ArchRule NO_CURRENT_RULE_USES_THE_MIGRATION =
       ArchRuleDefinition.noClasses()
@@ -260,7 +260,7 @@ class LayeringTest {
           .and()
           .resideOutsideOfPackage("dev.ashlar.master.state.migration")
           .and()
-          .haveNameNotMatching(".*\\.MetadataState(\\$.*)?")
+          .haveNameNotMatching(".*\\.(MetadataState|ClientCommands)(\\$.*)?")
           .should()
           .dependOnClassesThat()
           .resideInAPackage("dev.ashlar.master.state.migration");

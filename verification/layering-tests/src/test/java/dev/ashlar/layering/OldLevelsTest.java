@@ -48,14 +48,14 @@ class OldLevelsTest {
       ArchiveGuard      6: file commands cannot change old versions
       BucketTable       5: the attribute for versioning, which any user could set, takes effect
       KeyPath           6: the attribute of a deleted folder takes effect
-      ObjectCommands    6: a folder gets a lock, and a ctime for each change
-      ObjectLocks       6: folders can be locked, and a lock stores the version's id
+      ObjectKeys        6: a folder gets a ctime for each change
+      ObjectLockCommands 6: folders can be locked, and a lock stores the version's id
       ObjectWrite       5: a replaced object passes on its attributes
       Supersession      6: the id of a locked version, and the end of its writer's lease
       VersionChain      6: ids are unique; 7: the attribute of a merged history takes effect
       ChangeLog         5: one entry logs a bounded amount, and may log a pruned directory
       LeaseGrace        4: invalid lock ranges are refused before an ended lease is
-      Changes           4: the budget; 5: metered reads, roles, reasons and a clock that goes back
+      RowChanges        4: the budget; 5: metered reads, roles, reasons and a clock that goes back
       ClusterHeader     2: the row has a byte for the level
       CopyOnWrite       5: snapshots keep quotas and schedules
       Inodes            4: depth, names that are not UTF-8, and attributes of content; 5: SSDs

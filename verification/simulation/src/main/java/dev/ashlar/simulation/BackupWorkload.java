@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.BackupPins.Pin;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
@@ -61,7 +62,7 @@ final class BackupWorkload {
     try (MemoryStore store = new MemoryStore();
         WriteTxn txn = store.write()) {
       rows.forEach(row -> txn.put(row.key(), row.value()));
-      Tables t = new Tables(txn);
+      Tables t = SnapshotView.tables(txn);
       Optional<Pin> own =
           BackupPins.all(t).stream().filter(pin -> pin.backup() == backup).findAny();
       own.ifPresent(pin -> chunksByPin.put(pin.id(), referencedChunks(t)));

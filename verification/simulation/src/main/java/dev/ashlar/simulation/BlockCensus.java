@@ -4,6 +4,7 @@ import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.master.store.ReadTxn;
@@ -81,8 +82,8 @@ final class BlockCensus {
   static Set<Chunk> committed(Cluster cluster) {
     Set<Chunk> chunks = new LinkedHashSet<>();
     try (ReadTxn txn = cluster.newest().store().read()) {
-      Tables tables = new Tables(txn);
-      for (GroupRow group : Topology.load(new Tables(txn)).groups().values()) {
+      Tables tables = SnapshotView.tables(txn);
+      for (GroupRow group : Topology.load(SnapshotView.tables(txn)).groups().values()) {
         Policy policy = Policy.parse(group.policy());
         for (ChunkRow row : tables.chunksOfGroup(group.id(), 0, Integer.MAX_VALUE)) {
           if (!new Retention(tables).users(group.id(), row.chunk(), 1).isEmpty()) {

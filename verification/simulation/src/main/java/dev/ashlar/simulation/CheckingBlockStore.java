@@ -9,7 +9,7 @@ import dev.ashlar.chunkserver.store.directory.ArchiveFolder;
 import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.query.BlockQueries;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
@@ -182,7 +182,7 @@ final class CheckingBlockStore implements BlockStore {
       BlockFate fate;
       boolean counted;
       try (ReadTxn txn = metadata.get().store().read()) {
-        BlockQueries queries = new BlockQueries(new Tables(txn));
+        BlockQueries queries = new BlockQueries(SnapshotView.tables(txn));
         fate = queries.classify(store.diskId(), entry);
         counted =
             !queries

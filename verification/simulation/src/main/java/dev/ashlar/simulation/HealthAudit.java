@@ -5,7 +5,7 @@ import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.master.state.table.BackupPins;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
@@ -106,7 +106,7 @@ final class HealthAudit {
     BlockCensus census = new BlockCensus(cluster.servers(), chunks);
     census.verify(report.tolerance());
     try (ReadTxn txn = cluster.newest().store().read()) {
-      if (BackupPins.narrowChunks(new Tables(txn)) > 0) {
+      if (BackupPins.narrowChunks(SnapshotView.tables(txn)) > 0) {
         return null; // they keep their code, which may tolerate less
       }
     }

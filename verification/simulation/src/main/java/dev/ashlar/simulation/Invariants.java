@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.store.ReadTxn;
@@ -71,15 +72,15 @@ record Invariants(Cluster cluster) {
   /** Returns the first violated invariant, or null. */
   @Nullable String firstViolation(List<FileChunks> files) {
     try (ReadTxn txn = cluster.newest().store().read()) {
-      if (!Journals.all(new Tables(txn)).isEmpty()) {
+      if (!Journals.all(SnapshotView.tables(txn)).isEmpty()) {
         return "A journal is neither folded nor deleted";
       }
       for (Table table : List.of(Table.CONTINUATIONS, Table.EDITED_FILES, Table.PINNED_MAPS)) {
-        if (!new Tables(txn).keys(table.key(), 1).isEmpty()) {
+        if (!SnapshotView.tables(txn).keys(table.key(), 1).isEmpty()) {
           return "A large command has left a row in " + table;
         }
       }
-      String fault = snapshotLeftovers(new Tables(txn));
+      String fault = snapshotLeftovers(SnapshotView.tables(txn));
       if (fault != null) {
         return fault;
       }
@@ -123,7 +124,7 @@ record Invariants(Cluster cluster) {
   /** Finds the blocks of the chunks that only backups refer to. */
   private @Nullable String pinnedBlocks(Set<Place> needed) {
     try (ReadTxn txn = cluster.newest().store().read()) {
-      Tables t = new Tables(txn);
+      Tables t = SnapshotView.tables(txn);
       for (byte[] pinned : t.keys(Table.PINNED_CHUNKS.key(), Integer.MAX_VALUE)) {
         ChunkRow row =
             Objects.requireNonNull(t.chunkById(Keys.number(pinned, 2), Keys.number(pinned, 1)));

@@ -4,7 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.master.state.content.Journals;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -150,7 +150,7 @@ final class JournalDrill {
 
   private Optional<Journals.JournalRow> openJournal() {
     try (ReadTxn txn = cluster.newest().store().read()) {
-      return Optional.ofNullable(Journals.openOf(new Tables(txn), inode));
+      return Optional.ofNullable(Journals.openOf(SnapshotView.tables(txn), inode));
     }
   }
 

@@ -2,6 +2,7 @@ package dev.ashlar.simulation;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
@@ -27,7 +28,7 @@ record JournalSalvage(Cluster cluster, AuditClient auditor) {
 
   private boolean anyDependsOnADamagedDisk() {
     try (ReadTxn txn = cluster.newest().store().read()) {
-      Tables t = new Tables(txn);
+      Tables t = SnapshotView.tables(txn);
       return Journals.open(t).stream()
           .filter(journal -> Journals.writer(t, journal) == 0)
           .flatMapToLong(journal -> Arrays.stream(journal.disks()))

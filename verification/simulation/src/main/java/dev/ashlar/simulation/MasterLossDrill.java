@@ -7,9 +7,9 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.master.archive.ArchivedEntries;
 import dev.ashlar.master.backup.Replay;
 import dev.ashlar.master.raft.LogApplier;
-import dev.ashlar.master.state.HistoryTable;
+import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.table.Keys;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
@@ -252,8 +252,8 @@ final class MasterLossDrill {
 
   private void startFrom(RaftDisk history, MemoryStore store) {
     try (WriteTxn txn = store.write()) {
-      HistoryTable.markRestored(
-          txn, new Tables(txn).cluster().timeNs() / 1_000_000, store.applied().index());
+      MetadataState.markRestored(
+          txn, SnapshotView.tables(txn).cluster().timeNs() / 1_000_000, store.applied().index());
       txn.commit();
     }
     cluster.replaceMasters(history, store);

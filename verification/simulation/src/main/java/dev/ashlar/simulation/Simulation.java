@@ -1,6 +1,6 @@
 package dev.ashlar.simulation;
 
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -267,8 +267,8 @@ final class Simulation {
 
   private void verifyMetadata() {
     try (ReadTxn txn = cluster.newest().store().read()) {
-      cluster.backups().verify(new Tables(txn));
-      QuotaWorkload.verifyCounters(new Tables(txn));
+      cluster.backups().verify(SnapshotView.tables(txn));
+      QuotaWorkload.verifyCounters(SnapshotView.tables(txn));
     }
   }
 

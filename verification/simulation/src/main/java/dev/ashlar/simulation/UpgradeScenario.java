@@ -6,6 +6,7 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.DigestRow;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.FeatureLevel;
@@ -99,7 +100,7 @@ final class UpgradeScenario {
 
   private static boolean holds(MasterMachine master, Predicate<Tables> condition) {
     try (ReadTxn txn = master.disk().store().read()) {
-      return condition.test(new Tables(txn));
+      return condition.test(SnapshotView.tables(txn));
     }
   }
 }

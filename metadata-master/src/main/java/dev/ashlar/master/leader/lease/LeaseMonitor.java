@@ -7,6 +7,7 @@ import dev.ashlar.master.state.PosixLogCommand;
 import dev.ashlar.master.state.SessionQueries;
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.posix.ClientLeases;
+import dev.ashlar.master.state.posix.GraceTable;
 import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
@@ -192,11 +193,11 @@ public final class LeaseMonitor {
     LeaseOwner owner = t.leaseOwner(epoch);
     if (owner == null || !ClientLeases.isClientLease(owner)) {
       long clientLease = owner == null ? 0 : Holds.writingClientLease(t, owner.inode());
-      return LeaseGrace.find(t, clientLease) != null
+      return GraceTable.find(t, clientLease) != null
           && (lapsedNs.containsKey(clientLease)
               || leases.getOrDefault(clientLease, now) - now < termNs / 3);
     }
-    LeaseGrace.Row grace = LeaseGrace.find(t, epoch);
+    GraceTable.Row grace = GraceTable.find(t, epoch);
     return grace != null
         && now - lapsedNs.computeIfAbsent(epoch, _ -> now)
             < TimeUnit.SECONDS.toNanos(grace.graceSeconds());
@@ -204,7 +205,7 @@ public final class LeaseMonitor {
 
   /** Starts the grace period of a client lease. Does nothing for a write lease. */
   private void lapse(long epoch, BooleanSupplier spaceIsShort) {
-    LeaseGrace.Row grace = metadata.read(t -> LeaseGrace.find(t, epoch));
+    GraceTable.Row grace = metadata.read(t -> GraceTable.find(t, epoch));
     if (grace == null) {
       return;
     }

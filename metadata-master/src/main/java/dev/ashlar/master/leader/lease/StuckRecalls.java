@@ -2,7 +2,7 @@ package dev.ashlar.master.leader.lease;
 
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.PosixLogCommand;
-import dev.ashlar.master.state.posix.Delegations;
+import dev.ashlar.master.state.posix.DelegationTable;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -27,7 +27,7 @@ final class StuckRecalls {
 
   void run(long nowNs) {
     Map<PosixLogCommand.RevokeDelegation, Long> seen = new HashMap<>();
-    for (Delegations.Row row : metadata.read(Delegations::recalled)) {
+    for (DelegationTable.Row row : metadata.read(DelegationTable::recalled)) {
       var revocation = new PosixLogCommand.RevokeDelegation(row.end(), row.sequence());
       long firstNs = sinceNs.getOrDefault(revocation, nowNs);
       seen.put(revocation, firstNs);

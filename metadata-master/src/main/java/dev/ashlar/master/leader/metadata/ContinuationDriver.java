@@ -2,12 +2,15 @@ package dev.ashlar.master.leader.metadata;
 
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.Continuations;
+import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Continuation;
+import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Message;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 
 /**
  * Proposes the steps of commands too large for one log entry ({@link Continuations}). Each has at
@@ -22,13 +25,21 @@ public final class ContinuationDriver {
   /** The most commands that are driven without a waiting request. */
   private static final int MAX_UNATTENDED = 8;
 
-  private final Metadata metadata;
+  private final StoreReader store;
+  private final World world;
+  private final Function<LogCommand, CompletableFuture<Message>> append;
   private final Map<Continuation.Owner, CompletableFuture<Message>> steps =
       new ConcurrentHashMap<>();
   private final Set<Continuation.Owner> unattended = ConcurrentHashMap.newKeySet();
 
-  ContinuationDriver(Metadata metadata) {
-    this.metadata = metadata;
+  /**
+   * @param append proposes one log entry
+   */
+  ContinuationDriver(
+      StoreReader store, World world, Function<LogCommand, CompletableFuture<Message>> append) {
+    this.store = store;
+    this.world = world;
+    this.append = append;
   }
 
   /**
@@ -41,7 +52,7 @@ public final class ContinuationDriver {
 
   /** Continues cleanups, and commands whose client or leader is gone. On the duty thread. */
   public void run() {
-    for (Continuation.Owner owner : metadata.read(t -> Continuations.owners(t, MAX_UNATTENDED))) {
+    for (Continuation.Owner owner : store.read(t -> Continuations.owners(t, MAX_UNATTENDED))) {
       if (unattended.add(owner)) {
         var _ = follow(owner, LEADER_WAIT_NS).whenComplete((_, _) -> unattended.remove(owner));
       }
@@ -49,13 +60,13 @@ public final class ContinuationDriver {
   }
 
   private CompletableFuture<Message> follow(Continuation.Owner owner, long waitNs) {
-    return stepUntil(owner, metadata.world().nanoTime() + waitNs);
+    return stepUntil(owner, world.nanoTime() + waitNs);
   }
 
   private CompletableFuture<Message> stepUntil(Continuation.Owner owner, long deadlineNs) {
     return step(owner)
         .thenCompose(reply ->
-            reply.equals(Continuations.UNFINISHED) && deadlineNs - metadata.world().nanoTime() > 0
+            reply.equals(Continuations.UNFINISHED) && deadlineNs - world.nanoTime() > 0
                 ? stepUntil(owner, deadlineNs)
                 : CompletableFuture.completedFuture(reply));
   }
@@ -68,8 +79,8 @@ public final class ContinuationDriver {
       return running;
     }
     var _ =
-        metadata
-            .append(new ContentLogCommand.Continue(owner))
+        append
+            .apply(new ContentLogCommand.Continue(owner))
             .whenComplete((reply, failure) -> {
               steps.remove(owner);
               if (failure != null) {

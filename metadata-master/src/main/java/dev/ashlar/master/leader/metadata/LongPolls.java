@@ -30,7 +30,7 @@ public final class LongPolls {
   /** The pause after a round, in multiples of its duration: many polls cannot occupy a core. */
   private static final int PAUSE_FACTOR = 4;
 
-  private final Metadata metadata;
+  private final StoreReader store;
   private final World world;
   private final World.Signal changed;
   private final ChangeReader changes = new ChangeReader();
@@ -39,8 +39,8 @@ public final class LongPolls {
   /** Includes the requests that the polling thread has taken over. */
   private int waiting;
 
-  LongPolls(Metadata metadata, World world) {
-    this.metadata = metadata;
+  LongPolls(StoreReader store, World world) {
+    this.store = store;
     this.world = world;
     this.changed = world.signal();
   }
@@ -55,8 +55,7 @@ public final class LongPolls {
     long waitNs = TimeUnit.MILLISECONDS.toNanos(Math.clamp(request.waitMs(), 0, MAX_WAIT_MS));
     CompletableFuture<MasterReply> reply = new CompletableFuture<>();
     try {
-      PosixQueries.Evaluation result =
-          metadata.read(t -> PosixQueries.evaluate(t, changes, request));
+      PosixQueries.Evaluation result = store.read(t -> PosixQueries.evaluate(t, changes, request));
       // Only a lagging watcher is answered at once. Others are rate-limited, even with changes.
       boolean urgent =
           result.reply() instanceof PosixReply.ChangePage page
@@ -96,7 +95,7 @@ public final class LongPolls {
       long startNs = world.nanoTime();
       List<Poll> added = takeArrivals();
       try {
-        metadata.inspect(t -> parked.round(t, added, startNs));
+        store.inspect(t -> parked.round(t, added, startNs));
       } catch (RuntimeException | VirtualMachineError e) {
         fail(parked, added, unreadable(e));
       }

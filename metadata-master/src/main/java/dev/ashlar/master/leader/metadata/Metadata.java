@@ -11,6 +11,7 @@ import dev.ashlar.master.state.HistoryCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.RoutineCommands;
 import dev.ashlar.master.state.object.BucketTable;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.ReadTxn;
@@ -61,8 +62,8 @@ public final class Metadata {
     this.world = world;
     this.replicator = replicator;
     this.store = store;
-    longPolls = new LongPolls(this, world);
-    continuations = new ContinuationDriver(this);
+    longPolls = new LongPolls(new StoreReader(store), world);
+    continuations = new ContinuationDriver(new StoreReader(store), world, this::append);
     topology = new CachedTopology(read(Topology::load), world.nanoTime());
   }
 
@@ -104,14 +105,14 @@ public final class Metadata {
    */
   public <T extends @Nullable Object, E extends Exception> T read(Read<T, E> read) throws E {
     try (ReadTxn txn = store.read()) {
-      return read.from(new Tables(txn));
+      return read.from(SnapshotView.tables(txn));
     }
   }
 
   /** Like {@link #read}, for checks and other work without a result. */
   public void inspect(Consumer<Tables> reader) {
     try (ReadTxn txn = store.read()) {
-      reader.accept(new Tables(txn));
+      reader.accept(SnapshotView.tables(txn));
     }
   }
 
@@ -179,7 +180,7 @@ public final class Metadata {
   }
 
   /** Proposes one log entry. The caller has checked the feature level. */
-  CompletableFuture<Message> append(LogCommand command) {
+  private CompletableFuture<Message> append(LogCommand command) {
     return replicator
         .propose(RecordCodec.encodeTagged((Record) command))
         .thenApply(reply -> {

@@ -3,7 +3,7 @@ package dev.ashlar.master.leader.metadata;
 import dev.ashlar.master.raft.LogApplier;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
@@ -28,6 +28,7 @@ public record StateApplier(MetadataState state) implements LogApplier {
 
   @Override
   public boolean allowsIncrements(ReadTxn txn) {
-    return new Tables(txn).level() >= FeatureLevel.PREVIOUS; // before that, masters can go back
+    return SnapshotView.tables(txn).level()
+        >= FeatureLevel.PREVIOUS; // before that, masters can go back
   }
 }

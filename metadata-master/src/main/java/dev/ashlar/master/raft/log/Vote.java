@@ -1,7 +1,9 @@
 package dev.ashlar.master.raft.log;
 
+import dev.ashlar.protocol.Checksums;
 import java.io.IOException;
 import java.io.StringReader;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,9 +45,7 @@ public record Vote(long term, boolean given, int crc) {
     }
     byte[] canonical = (term + " " + candidate).getBytes(StandardCharsets.UTF_8);
     return new Vote(
-        Long.parseLong(term),
-        !candidate.isEmpty(),
-        AcknowledgementFile.crc(canonical, canonical.length));
+        Long.parseLong(term), !candidate.isEmpty(), Checksums.crc(ByteBuffer.wrap(canonical)));
   }
 
   /** Whether this vote is a legal successor of the given one. */

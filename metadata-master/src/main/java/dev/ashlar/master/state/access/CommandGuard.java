@@ -2,7 +2,7 @@ package dev.ashlar.master.state.access;
 
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.object.VersionPlace;
-import dev.ashlar.master.state.posix.Delegations;
+import dev.ashlar.master.state.posix.DelegationTable;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
@@ -233,7 +233,7 @@ public final class CommandGuard {
     boolean deleted =
         c.inode(inode) == null
             && inode < c.cluster().nextInode()
-            && !Delegations.isUnused(c, inode);
+            && !DelegationTable.isUnused(c, inode);
     if (!m.ranges().isEmpty() && !deleted) {
       requireOpenable(inode);
       if (!m.key().flock() && m.ranges().stream().anyMatch(PosixCommand.LockRange::exclusive)) {

@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.access;
 
-import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.access.Caller;
@@ -84,7 +83,7 @@ record NewInodes(Tables t, Caller caller) {
   /** A file that inherits a foreign group from its directory cannot be set-group-ID. */
   private int mode(long parent, int wanted) {
     InodeRow directory = caller.uid() == 0 ? null : t.inode(parent);
-    return directory == null || caller.isMember(Namespace.group(directory, caller.gid()))
+    return directory == null || caller.isMember(Attrs.group(directory.attr(), caller.gid()))
         ? wanted
         : wanted & ~Attrs.SET_GID;
   }

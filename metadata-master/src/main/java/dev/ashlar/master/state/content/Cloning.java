@@ -26,8 +26,8 @@ public record Cloning(Changes c, CloneRange m) {
   public long check(long client) {
     new LeaseTable(c).require(m.inode(), m.epoch(), client);
     InodeRow file = Inodes.file(c, m.inode());
-    ExtentEdits.requireRange(m.offset(), m.length());
-    ExtentEdits.requireRange(m.sourceOffset(), m.length());
+    ExtentView.requireRange(m.offset(), m.length());
+    ExtentView.requireRange(m.sourceOffset(), m.length());
     ExtentEdits.requireSize(file.attr(), m.offset() + m.length());
     return new ExtentView(SnapshotIds.isFrozen(m.source()) ? c.stored() : c)
         .readable(m.source(), m.sourceVersion());

@@ -12,13 +12,19 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
+import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Converts commits, truncations, clones and folds to one form, a {@link ContentChange}, and
@@ -66,7 +72,7 @@ public final class ContentChanges {
         new PendingEdits(m.chunks(), edits),
         m.size(),
         m.modifiedNs(),
-        FileNamer.nameOf(m.link()),
+        nameOf(m.link()),
         m.release());
   }
 
@@ -169,5 +175,19 @@ public final class ContentChanges {
     return t.slice(inode) != null
         ? Command.CommitPack.MAX_FILES
         : t.keys(Table.CHUNKS.key(inode), limit).size();
+  }
+
+  /** The name that an old command gives, if any. */
+  public static @Nullable Name nameOf(Command.Link link) {
+    return link.parent() == 0 ? null : Name.of(link.parent(), link.name(), link.replace());
+  }
+
+  /** The reply to the commit of one file, in the form that the sender's command expects. */
+  static MasterReply reply(Changes c, Kind kind, Attr attr, List<ChunkPlace> next) {
+    return switch (kind) {
+      case COMMIT_FILES -> FilesCommitted.of(attr, new ExtentView(c).usage(attr), next);
+      case COMMIT_EXTENTS -> new ExtentReply.Committed(attr, new ExtentView(c).usage(attr), next);
+      default -> new MasterReply.AttrReply(attr);
+    };
   }
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.extent.ExtentEditor;
+import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
@@ -9,6 +10,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.RowChanges;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
@@ -47,7 +49,7 @@ public final class ExtentEdits {
     boolean ofLevel1 = ContentChanges.isOfLevel1(change);
     if (ofLevel1) {
       FileContents.stagedPastEnd(c, old, size, Integer.MAX_VALUE)
-          .forEach(new LeaseTable(c)::dropStaged);
+          .forEach(new Staging(c)::dropStaged);
     }
     c.accept();
     if (c.has(OldLevel.EXTENTS)) {
@@ -90,7 +92,8 @@ public final class ExtentEdits {
         folded && modifiedNs == file.modifiedNs()
             ? file.changedNs()
             : Math.max(
-                file.changedNs() + 1, Math.min(modifiedNs, c.nowNs() + Changes.MAX_CLOCK_LEAD_NS));
+                file.changedNs() + 1,
+                Math.min(modifiedNs, c.nowNs() + RowChanges.MAX_CLOCK_LEAD_NS));
     return Attrs.content(file, size, file.version() + 1, modifiedNs, changedNs);
   }
 
@@ -131,19 +134,12 @@ public final class ExtentEdits {
     }
   }
 
-  public static void requireRange(long offset, long length) {
-    if (offset < 0 || length < 0 || offset > Long.MAX_VALUE - length) {
-      throw new Refusal(
-          ErrorCode.INVALID, "Invalid range: " + length + " bytes at offset " + offset);
-    }
-  }
-
   static void requireEdits(List<Edit> edits, Map<Integer, ChunkRow> chunks) {
     edits.forEach(edit -> requireEdit(edit, lengths(chunks)));
   }
 
   static void requireEdit(Edit edit, IntToLongFunction chunkLengths) {
-    requireRange(edit.offset(), edit.length());
+    ExtentView.requireRange(edit.offset(), edit.length());
     if (edit.slot() != Edit.HOLE) {
       requireInside(chunkLengths, edit.slot(), edit.chunkOffset(), edit.length());
     }

@@ -3,7 +3,6 @@ package dev.ashlar.master.state.content;
 import dev.ashlar.master.state.access.CommandGuard;
 import dev.ashlar.master.state.extent.ChunkHolder;
 import dev.ashlar.master.state.extent.ExtentEditor;
-import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.table.Changes;
@@ -30,8 +29,6 @@ import dev.ashlar.protocol.message.CommitFiles.File;
 import dev.ashlar.protocol.message.CommitFiles.Leased;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.ExtentCommand;
-import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
 import java.util.List;
@@ -136,17 +133,8 @@ public final class FileCommits {
     List<ChunkPlace> staged =
         change.release() ? List.of() : new Staging(c).stage(change.inode(), change.epoch(), next);
     ExtentEdits.apply(c, file, change, edits, chunks);
-    return reply(
+    return ContentChanges.reply(
         c, change.kind(), namer.finish(change.inode(), change.name(), change.release()), staged);
-  }
-
-  /** The reply to the commit of one file, in the form that the sender's command expects. */
-  static MasterReply reply(Changes c, Kind kind, Attr attr, List<ChunkPlace> next) {
-    return switch (kind) {
-      case COMMIT_FILES -> FilesCommitted.of(attr, new ExtentView(c).usage(attr), next);
-      case COMMIT_EXTENTS -> new ExtentReply.Committed(attr, new ExtentView(c).usage(attr), next);
-      default -> new MasterReply.AttrReply(attr);
-    };
   }
 
   private List<ExtentCommand.Edit> allEdits(CommitFiles m, File next) {
@@ -303,7 +291,7 @@ public final class FileCommits {
   /** If the pack has another policy than the file, compaction moves the bytes later. */
   private void replaceDelegatedContent(long inode, File next, Map<Integer, ChunkRow> chunks) {
     InodeRow file = Inodes.writableFile(c, inode);
-    leases.requireFree(inode);
+    new WriteAdmission(c).requireFree(inode);
     FileMap map = c.fileMap(inode);
     if (map != null && map.totals().extents() > MAX_DELEGATED_EXTENTS) {
       throw new Refusal(ErrorCode.INVALID, Inodes.path(c, inode) + ": is no longer a small file");

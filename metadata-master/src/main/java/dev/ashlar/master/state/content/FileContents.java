@@ -9,9 +9,11 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import java.util.List;
 
 /** Operations on a file's content as a whole: deleting it, and releasing its lease. */
@@ -58,7 +60,7 @@ public final class FileContents {
     long inode = row.attr().inode();
     leases.end(inode);
     Journals.fileDeleted(c, inode);
-    var _ = new Parts(c).forget(inode);
+    var _ = forgetPart(inode);
     switch (row.attr().type()) {
       case FILE, PACK -> deleteContent(row.attr());
       case DIRECTORY -> {
@@ -86,13 +88,35 @@ public final class FileContents {
   }
 
   /** Deletes a file that has neither a name nor a hold, and is no part. */
-  void deleteIfUnused(long inode) {
+  public void deleteIfUnused(long inode) {
     InodeRow row = c.inode(inode);
-    if (row != null
-        && row.attr().links() == 0
-        && !Holds.isHeld(c, inode)
-        && !Parts.isKept(c, inode)) {
+    if (row != null && row.attr().links() == 0 && !Holds.isHeld(c, inode) && !isPart(inode)) {
       deleteInode(row);
     }
+  }
+
+  /**
+   * Keeps a held file that lost its last name. An exclusive writer is fenced, as by any deletion.
+   */
+  public void keepUnlinked(InodeRow file) {
+    c.putInode(new InodeRow(Attrs.links(file.attr(), 0, c.nowNs()), 0, "", ""));
+    new PendingCharges(c).chargeTo(file.parent(), file.attr().inode());
+    if (new Holds(c).writer(file.attr().inode()).isEmpty()) {
+      leases.end(file.attr().inode());
+    }
+  }
+
+  /** Whether a staged file outlives its lease, so that its upload can be resumed. */
+  boolean isPart(long inode) {
+    return c.bytes(Table.PARTS.key(inode)) != null;
+  }
+
+  /** Returns whether the file was a part. */
+  boolean forgetPart(long inode) {
+    boolean wasPart = isPart(inode);
+    if (wasPart) {
+      c.delete(Table.PARTS.key(inode));
+    }
+    return wasPart;
   }
 }

@@ -1,12 +1,12 @@
 package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.extent.ExtentView;
-import dev.ashlar.master.state.namespace.Acls;
 import dev.ashlar.master.state.namespace.Attributes;
+import dev.ashlar.master.state.namespace.Directories;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
-import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.object.ArchiveGuard;
 import dev.ashlar.master.state.object.Drafts;
+import dev.ashlar.master.state.object.FileVersion;
 import dev.ashlar.master.state.object.ObjectWrite;
 import dev.ashlar.master.state.object.VersionWrite;
 import dev.ashlar.master.state.object.VersionedKey;
@@ -19,10 +19,10 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.LinkedFiles;
 import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.ProtectionGuard;
+import dev.ashlar.master.state.tree.QuotaTable;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.master.state.tree.ReplicaGuard;
 import dev.ashlar.master.state.tree.StoreGuard;
-import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
@@ -64,11 +64,6 @@ public final class FileNamer {
     this.c = c;
     this.names = names;
     leases = new LeaseTable(c);
-  }
-
-  /** The name that an old command gives, if any. */
-  public static @Nullable Name nameOf(Command.Link link) {
-    return link.parent() == 0 ? null : Name.of(link.parent(), link.name(), link.replace());
   }
 
   /** Refuses unless a leased file may get this name, or may stay without a new one. */
@@ -113,7 +108,7 @@ public final class FileNamer {
     long directory = parents.existing.attr().inode();
     new ReplicaGuard(c).requireTreeChangeable(directory);
     if (!parents.missing.isEmpty() && c.level() >= OldLevel.READ_BUDGET) {
-      new TreeGuard(c).requireDepth(directory, parents.missing.size());
+      Inodes.requireDepthBelow(c, directory, parents.missing.size());
     }
     if (!parents.missing.isEmpty()) {
       new StoreGuard(c).requireChangeable(directory, parents.missing.getFirst());
@@ -151,7 +146,7 @@ public final class FileNamer {
       unversioned = directory;
       return null;
     }
-    return key.replacement();
+    return FileVersion.of(key);
   }
 
   /** Refuses unless the quotas admit a file of so many allocated bytes under a checked name. */
@@ -160,7 +155,7 @@ public final class FileNamer {
   }
 
   private void checkQuota(Name name, @Nullable InodeRow file, LongSupplier bytes) {
-    if (Quotas.any(c)) {
+    if (QuotaTable.any(c)) {
       Parents parents = resolve(name);
       long directory = parents.existing.attr().inode();
       VersionWrite object = versionWrite(parents, name);
@@ -169,7 +164,7 @@ public final class FileNamer {
       Set<Long> keeping = Set.of();
       Quotas quotas = new Quotas(c);
       if (object != null && object.keepsReplaced()) {
-        keeping = Quotas.above(c, object.bucket()).keySet();
+        keeping = QuotaTable.above(c, object.bucket()).keySet();
         quotas.requireNewFile(
             object.bucket(), Set.of(), object.addedDirectories(), null, file, bytes);
       } else if (replaced != null) {
@@ -198,7 +193,7 @@ public final class FileNamer {
   }
 
   private Parents resolve(Name name) {
-    TreeGuard.requireLive(name.parent());
+    Inodes.requireLive(name.parent());
     InodeRow directory = Inodes.directory(c, name.parent());
     List<String> path = name.directories();
     int found = 0;
@@ -206,7 +201,7 @@ public final class FileNamer {
       Inodes.validName(c, path.get(found));
       EntryRow entry = c.entry(directory.attr().inode(), path.get(found));
       if (entry == null) {
-        TreeGuard.requireLive(c, directory.attr().inode(), path.get(found));
+        Inodes.requireLive(c, directory.attr().inode(), path.get(found));
         break;
       }
       directory = Inodes.directory(c, entry.inode());
@@ -243,7 +238,7 @@ public final class FileNamer {
     Journals.committed(c, inode);
     new PendingCharges(c).release(inode);
     if (name != null) {
-      var _ = new Parts(c).forget(inode);
+      var _ = new FileContents(c).forgetPart(inode);
       link(inode, name);
     }
     if (release) {
@@ -267,7 +262,7 @@ public final class FileNamer {
     Name name = Objects.requireNonNull(file.name());
     checkQuota(name, file::size);
     long inode = c.counters().nextInode();
-    int gid = Namespace.group(directory, target.gid());
+    int gid = Attrs.group(directory.attr(), target.gid());
     Attr empty =
         Attrs.fresh(
             inode,
@@ -323,25 +318,10 @@ public final class FileNamer {
     long directory = parents.existing.attr().inode();
     for (String missing : parents.missing) {
       directory =
-          mkdir(
-              new Command.Mkdir(directory, missing, name.directoryMode(), uid, gid),
-              name.isObject());
-    }
-    return directory;
-  }
-
-  /**
-   * @param implicit whether the directory exists only for the objects below it
-   */
-  public long mkdir(Command.Mkdir mkdir, boolean implicit) {
-    int mode = implicit ? Acls.objectMode(c, mkdir.parent(), mkdir.mode()) : mkdir.mode();
-    long directory =
-        new Namespace(c, names)
-            .mkdir(new Command.Mkdir(mkdir.parent(), mkdir.name(), mode, mkdir.uid(), mkdir.gid()))
-            .attr()
-            .inode();
-    if (implicit) {
-      new Attributes(c).store(directory, ObjectCommand.IMPLICIT, new byte[0]);
+          new Directories(c, names)
+              .mkdir(
+                  new Command.Mkdir(directory, missing, name.directoryMode(), uid, gid),
+                  name.isObject());
     }
     return directory;
   }

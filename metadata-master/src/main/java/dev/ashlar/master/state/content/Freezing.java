@@ -11,8 +11,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.tree.Quotas;
-import dev.ashlar.master.state.tree.SnapshotCommands;
+import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.state.tree.SnapshotFence;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
@@ -42,14 +41,14 @@ public record Freezing(Changes c, DirectoryEntries names) {
   public Message freeze(Freeze m) {
     ExtentEdits.requireCount(m.files().size(), Freeze.MAX_FILES, "files to freeze");
     Inodes.directory(c, m.directory());
-    if (!Quotas.isVolumeDirectory(c, m.directory())) {
+    if (!Inodes.isVolumeDirectory(c, m.directory())) {
       throw new Refusal(
           ErrorCode.INVALID,
           "A frozen file must be created in "
               + VolumeFiles.DIRECTORY
               + ", and that must not be a symbolic link");
     }
-    SnapshotCommands.requireCounted(c); // which follows the migration to extents
+    UsageLedger.requireCounted(c); // which follows the migration to extents
     List<Attr> sources = m.files().stream().map(file -> source(file.source())).toList();
     List<Long> live = m.sources().stream().filter(id -> !SnapshotIds.isFrozen(id)).toList();
     for (long inode : live) {
@@ -146,7 +145,7 @@ public record Freezing(Changes c, DirectoryEntries names) {
 
   private void requireReplaceable(InodeRow file, ReplaceSnapshot m) {
     String path = Inodes.path(c, m.inode());
-    if (!Quotas.isVolumeDirectory(c, file.parent())
+    if (!Inodes.isVolumeDirectory(c, file.parent())
         || VolumeFiles.isLive(file.name())
         || VolumeFiles.isReserved(file.name())) {
       throw new Refusal(ErrorCode.INVALID, path + ": is not a snapshot of a volume");

@@ -1,7 +1,5 @@
 package dev.ashlar.master.state.content;
 
-import dev.ashlar.master.state.access.Grants;
-import dev.ashlar.master.state.object.Drafts;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -11,17 +9,9 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Attrs;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixCommand.Hold;
-import dev.ashlar.protocol.message.PosixCommand.LeaseWish;
 import dev.ashlar.protocol.message.PosixReply;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -53,11 +43,9 @@ public final class Holds {
   private static final int MAX_PER_FILE = 16_384;
 
   private final Changes c;
-  private final LeaseTable leases;
 
   public Holds(Changes c) {
     this.c = c;
-    this.leases = new LeaseTable(c);
   }
 
   public static boolean isHeld(Tables t, long inode) {
@@ -76,41 +64,23 @@ public final class Holds {
     return table.key(hold.clientLease(), hold.id());
   }
 
-  private List<HoldRow> of(long inode) {
+  List<HoldRow> of(long inode) {
     List<HoldRow> rows = c.rows(HoldRow.class, Table.HOLDS.key(inode));
     c.spend(rows.size());
     return rows;
   }
 
   /** Whether changes of the previous writer are still being applied. */
-  private boolean isSettling(long inode) {
+  public boolean isSettling(long inode) {
     return Journals.openOf(c, inode) != null || c.isBeingEdited(inode);
   }
 
-  private HoldRow row(long inode, Hold hold) {
+  public HoldRow row(long inode, Hold hold) {
     return Objects.requireNonNull(find(c, inode, hold));
   }
 
-  private void update(long inode, HoldRow row, long epoch, long ticket) {
+  public void update(long inode, HoldRow row, long epoch, long ticket) {
     c.put(key(inode, row.hold), new HoldRow(row.hold, row.client, epoch, ticket));
-  }
-
-  /** See {@link dev.ashlar.protocol.message.PosixCommand.HoldFile}. */
-  public MasterReply.Opened hold(
-      long client, Hold hold, long inode, LeaseWish wish, long retiredEpoch) {
-    Attr file = Inodes.writableFile(c, inode).attr();
-    if (file.links() == 0 && !isHeld(c, inode)) {
-      throw new Refusal(ErrorCode.NOT_FOUND, "inode " + inode + ": the file has no name yet");
-    }
-    register(client, hold, inode);
-    if (retiredEpoch != 0 && row(inode, hold).epoch == retiredEpoch) {
-      leases.end(inode);
-    }
-    if (wish != LeaseWish.NONE) {
-      leases.requireWritable(inode);
-      requestLease(inode, row(inode, hold), wish);
-    }
-    return new MasterReply.Opened(file, row(inode, hold).epoch, List.of());
   }
 
   /** Adds a hold without validating the file. */
@@ -132,34 +102,7 @@ public final class Holds {
     }
   }
 
-  private void requestLease(long inode, HoldRow row, LeaseWish wish) {
-    LeaseRow lease = c.lease(inode);
-    if (lease == null && isSettling(inode)) {
-      if (wish == LeaseWish.RECALL && row.ticket == 0) {
-        update(inode, row, 0, c.counters().nextEpoch());
-      }
-      return; // the lease is passed on afterwards
-    }
-    if (lease == null) {
-      update(inode, row, leases.open(inode, row.client), 0);
-      return;
-    }
-    HoldRow writer =
-        writer(inode)
-            .orElseThrow(() ->
-                new Refusal(
-                    ErrorCode.CONFLICT,
-                    Inodes.path(c, inode)
-                        + ": is open for exclusive writing by client "
-                        + Long.toHexString(lease.client())
-                        + ": close it there first"));
-    if (wish == LeaseWish.RECALL && row.epoch == 0 && row.ticket == 0) {
-      update(inode, row, 0, c.counters().nextEpoch());
-      recall(writer.hold, writer.epoch);
-    }
-  }
-
-  private Optional<HoldRow> writer(long inode) {
+  public Optional<HoldRow> writer(long inode) {
     return of(inode).stream().filter(row -> row.epoch != 0).findFirst();
   }
 
@@ -233,65 +176,14 @@ public final class Holds {
     c.put(key(Table.CLIENT_HOLDS, hold), new HeldFile(end));
   }
 
-  /** Passes a write lease that just ended to the first hold in the queue. */
-  void leaseEnded(long inode) {
-    List<HoldRow> queue = new ArrayList<>();
-    for (HoldRow row : of(inode)) {
-      if (row.epoch != 0) {
-        update(inode, row, 0, 0);
-        endRecall(row.hold);
-      } else if (row.ticket != 0) {
-        queue.add(row);
-      }
-    }
-    if (!queue.isEmpty() && !isSettling(inode)) {
-      HoldRow next = Collections.min(queue, Comparator.comparingLong(HoldRow::ticket));
-      long epoch = leases.open(inode, next.client);
-      update(inode, next, epoch, 0);
-      if (queue.size() > 1) {
-        recall(next.hold, epoch);
-      }
-    }
-    new Drafts(c).finishIfClosed(inode);
-  }
-
-  /**
-   * Keeps a held file that lost its last name. An exclusive writer is fenced, as by any deletion.
-   */
-  public void keepUnlinked(InodeRow file) {
-    c.putInode(new InodeRow(Attrs.links(file.attr(), 0, c.nowNs()), 0, "", ""));
-    new PendingCharges(c).chargeTo(file.parent(), file.attr().inode());
-    if (writer(file.attr().inode()).isEmpty()) {
-      leases.end(file.attr().inode());
-    }
-  }
-
-  /** Ends a hold and its write lease. An unlinked file is deleted with its last hold. */
-  public void drop(Hold hold) {
-    HeldFile held = c.get(HeldFile.class, key(Table.CLIENT_HOLDS, hold));
-    if (held == null) {
-      return;
-    }
-    if (c.bytes(Table.DELEGATIONS.key(held.inode)) != null) {
-      c.delete(Table.DELEGATIONS.key(held.inode));
-      c.delete(key(Table.CLIENT_HOLDS, hold));
-      endRecall(hold);
-      return;
-    }
-    if (row(held.inode, hold).epoch != 0) {
-      leases.end(held.inode);
-    }
-    c.delete(key(held.inode, hold));
-    c.delete(Grants.key(held.inode, hold));
+  public void unregisterDelegation(Hold hold, long end) {
+    c.delete(Table.DELEGATIONS.key(end));
     c.delete(key(Table.CLIENT_HOLDS, hold));
-    new Drafts(c).finishIfClosed(held.inode);
-    new FileContents(c).deleteIfUnused(held.inode);
+    endRecall(hold);
   }
 
-  /** Drops the holds of a client lease within the budget, and returns whether none is left. */
-  public boolean dropAll(long clientLease) {
-    return c.forEachKey(
-        Table.CLIENT_HOLDS.key(clientLease),
-        key -> drop(new Hold(clientLease, Keys.number(key, 1))));
+  public void unregister(Hold hold, long inode) {
+    c.delete(key(inode, hold));
+    c.delete(key(Table.CLIENT_HOLDS, hold));
   }
 }

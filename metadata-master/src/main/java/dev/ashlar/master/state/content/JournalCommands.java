@@ -145,7 +145,7 @@ public final class JournalCommands {
     }
     Journals.end(c, journal);
     if (writer == 0) {
-      new Holds(c).leaseEnded(journal.inode());
+      new LeaseTable(c).passOn(journal.inode());
     }
   }
 }

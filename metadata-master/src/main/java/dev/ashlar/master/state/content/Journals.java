@@ -117,8 +117,7 @@ public final class Journals {
   static void end(Changes c, JournalRow journal) {
     c.delete(Table.OPEN_JOURNALS.key(journal.inode));
     c.delete(Table.ORPHAN_JOURNALS.key(journal.id));
-    new LeaseTable(c)
-        .dropStaged(new Continuation.DropStaged(journal.stagingInode, journal.epoch, 0));
+    new Staging(c).dropStaged(new Continuation.DropStaged(journal.stagingInode, journal.epoch, 0));
   }
 
   public static List<JournalRow> open(Tables t) {

@@ -1,22 +1,18 @@
 package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.access.Grants;
+import dev.ashlar.master.state.content.Holds.HoldRow;
 import dev.ashlar.master.state.object.Drafts;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows.WriterPolicy;
 import dev.ashlar.master.state.table.Inodes;
-import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
-import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.state.tree.PendingCharges;
-import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.ReplicaGuard;
 import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.protocol.ErrorCode;
@@ -24,6 +20,10 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ErrorReply;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
 
 /**
  * The replicated table of write leases. An inode has at most one lease, whose epoch comes from a
@@ -32,44 +32,8 @@ import dev.ashlar.protocol.message.ErrorReply;
  * the lease that it has.
  */
 public record LeaseTable(Changes c) {
-  void requireFree(long inode) {
-    ProtectionGuard.requireUnlocked(c, inode);
-    requireWritable(inode);
-    LeaseRow held = c.lease(inode);
-    if (held != null) {
-      throw new Refusal(
-          ErrorCode.LEASE_LOST,
-          Inodes.path(c, inode)
-              + ": is open for writing by client "
-              + Long.toHexString(held.client())
-              + " (epoch "
-              + held.epoch()
-              + ")");
-    }
-    requireIdle(inode);
-    if (Journals.openOf(c, inode) != null) {
-      throw new Refusal(
-          ErrorCode.RETRY,
-          Inodes.path(c, inode)
-              + ": the journal of its previous writer is being recovered; see 'ashlar journal list'");
-    }
-  }
 
-  /**
-   * Refuses a frozen file, a file of a store that the sender may not change, and a version of an
-   * object.
-   */
-  void requireWritable(long inode) {
-    if (Origin.isFrozen(c, inode)) {
-      throw new Refusal(
-          ErrorCode.PERMISSION,
-          Inodes.path(c, inode) + ": is a snapshot of a volume and cannot be written: copy it");
-    }
-    new StoreGuard(c).requireWritable(inode);
-    new Drafts(c).admitWriter(inode);
-  }
-
-  long open(long inode, long client) {
+  public long open(long inode, long client) {
     long epoch = c.counters().nextEpoch();
     c.put(Table.LEASES.key(inode), new LeaseRow(epoch, client));
     c.put(Table.LEASE_EPOCHS.key(epoch), new LeaseOwner(inode, client));
@@ -123,7 +87,7 @@ public record LeaseTable(Changes c) {
     c.delete(Table.LEASES.key(inode));
     c.delete(Table.LEASE_EPOCHS.key(held.epoch()));
     c.delete(Table.CLIENT_LEASES.key(held.client(), held.epoch()));
-    dropStaged(new Continuation.DropStaged(inode, held.epoch(), 0));
+    new Staging(c).dropStaged(new Continuation.DropStaged(inode, held.epoch(), 0));
     if (!c.isBeingEdited(inode)) {
       dropPendingEdits(inode);
     }
@@ -131,7 +95,7 @@ public record LeaseTable(Changes c) {
     c.delete(Table.WRITER_POLICIES.key(inode));
     c.delete(Table.WRITER_VERSIONS.key(inode));
     c.delete(Grants.key(inode, held.epoch()));
-    new Holds(c).leaseEnded(inode);
+    passOn(inode);
   }
 
   void dropPendingEdits(long inode) {
@@ -144,25 +108,26 @@ public record LeaseTable(Changes c) {
     return Inodes.policy(known == null ? file.policy() : known.policy());
   }
 
-  /** Drops the chunks that were staged under an epoch, deferring those beyond the budget. */
-  public void dropStaged(Continuation.DropStaged rest) {
-    byte[] from = Table.STAGED.key(rest.inode(), rest.slot());
-    int limit = (int) Math.min(Integer.MAX_VALUE, c.budget() + 1L);
-    for (Found<StagedRow> staged :
-        c.page(StagedRow.class, Table.STAGED.key(rest.inode()), from, limit)) {
-      if (c.budget() == 0) {
-        c.cleanUpLater(
-            new Continuation.DropStaged(rest.inode(), rest.epoch(), Tables.index(staged.key())));
-        return;
-      }
-      c.spend(1);
-      if (staged.row().epoch() <= rest.epoch()) { // otherwise it belongs to the next writer
-        dropStaged(staged);
+  /** Passes a write lease that just ended to the first hold in the queue. */
+  void passOn(long inode) {
+    Holds holds = new Holds(c);
+    List<HoldRow> queue = new ArrayList<>();
+    for (HoldRow row : holds.of(inode)) {
+      if (row.epoch() != 0) {
+        holds.update(inode, row, 0, 0);
+        holds.endRecall(row.hold());
+      } else if (row.ticket() != 0) {
+        queue.add(row);
       }
     }
-  }
-
-  void dropStaged(Found<StagedRow> staged) {
-    Staging.dropStaged(c, Keys.number(staged.key(), 0), Tables.index(staged.key()), staged.row());
+    if (!queue.isEmpty() && !holds.isSettling(inode)) {
+      HoldRow next = Collections.min(queue, Comparator.comparingLong(HoldRow::ticket));
+      long epoch = open(inode, next.client());
+      holds.update(inode, next, epoch, 0);
+      if (queue.size() > 1) {
+        holds.recall(next.hold(), epoch);
+      }
+    }
+    new Drafts(c).finishIfClosed(inode);
   }
 }

@@ -5,7 +5,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.Quotas;
+import dev.ashlar.master.state.tree.QuotaTable;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -37,10 +37,6 @@ public record Parts(Changes c) {
     return t.rows(Row.class, Table.PARTS.key());
   }
 
-  static boolean isKept(Tables t, long inode) {
-    return t.bytes(Table.PARTS.key(inode)) != null;
-  }
-
   MasterReply keep(long client, ExtentCommand.KeepPart m) {
     new LeaseTable(c).require(m.inode(), m.epoch(), client);
     Inodes.directory(c, m.directory());
@@ -53,7 +49,8 @@ public record Parts(Changes c) {
         || m.bytes() > file.size()) {
       throw new Refusal(ErrorCode.INVALID, "A part must be a prefix of a staged file");
     }
-    if (isKept(c, m.inode()) || c.keys(Table.PARTS.key(), MAX_PARTS).size() < MAX_PARTS) {
+    if (new FileContents(c).isPart(m.inode())
+        || c.keys(Table.PARTS.key(), MAX_PARTS).size() < MAX_PARTS) {
       c.put(
           Table.PARTS.key(m.inode()),
           new Row(
@@ -93,18 +90,9 @@ public record Parts(Changes c) {
 
   /** Deletes a part. One that is being written lasts as long as its lease. */
   public void drop(long inode) {
-    if (forget(inode) && c.lease(inode) == null) {
+    if (new FileContents(c).forgetPart(inode) && c.lease(inode) == null) {
       new FileContents(c).deleteIfUnused(inode);
     }
-  }
-
-  /** Returns whether the file was a part. */
-  boolean forget(long inode) {
-    boolean wasKept = isKept(c, inode);
-    if (wasKept) {
-      c.delete(Table.PARTS.key(inode));
-    }
-    return wasKept;
   }
 
   /** Some of the parts without a writer that have waited too long, or whose space is needed. */
@@ -114,7 +102,9 @@ public record Parts(Changes c) {
         .filter(part ->
             t.inode(part.directory) == null
                 || trustedMs - part.keptMs
-                    > (Quotas.above(t, part.directory).isEmpty() ? LIFETIME : LIFETIME_UNDER_QUOTA)
+                    > (QuotaTable.above(t, part.directory).isEmpty()
+                            ? LIFETIME
+                            : LIFETIME_UNDER_QUOTA)
                         .toMillis()
                 || spaceIsShort.getAsBoolean())
         .limit(MAX_DROPPED)

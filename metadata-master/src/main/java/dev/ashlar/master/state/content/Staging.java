@@ -1,12 +1,16 @@
 package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkOwner;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
@@ -143,5 +147,27 @@ public final class Staging {
   public static void dropStaged(Changes c, long inode, int index, StagedRow row) {
     removeStaged(c, inode, index, row);
     c.chunkChanges().queueDeletion(row.group(), row.chunk(), row.version(), inode);
+  }
+
+  /** Drops the chunks that were staged under an epoch, deferring those beyond the budget. */
+  public void dropStaged(Continuation.DropStaged rest) {
+    byte[] from = Table.STAGED.key(rest.inode(), rest.slot());
+    int limit = (int) Math.min(Integer.MAX_VALUE, c.budget() + 1L);
+    for (Found<StagedRow> staged :
+        c.page(StagedRow.class, Table.STAGED.key(rest.inode()), from, limit)) {
+      if (c.budget() == 0) {
+        c.cleanUpLater(
+            new Continuation.DropStaged(rest.inode(), rest.epoch(), Tables.index(staged.key())));
+        return;
+      }
+      c.spend(1);
+      if (staged.row().epoch() <= rest.epoch()) { // otherwise it belongs to the next writer
+        dropStaged(staged);
+      }
+    }
+  }
+
+  void dropStaged(Found<StagedRow> staged) {
+    dropStaged(c, Keys.number(staged.key(), 0), Tables.index(staged.key()), staged.row());
   }
 }

@@ -141,7 +141,7 @@ public final class StepwiseEdit {
       leases.dropPendingEdits(inode);
     }
     if (c.lease(inode) == null) {
-      new Holds(c).leaseEnded(inode);
+      new LeaseTable(c).passOn(inode);
     }
     if (published) {
       ChangeLog.recordContent(c, writer(), inode, names.takeChanges());
@@ -284,7 +284,7 @@ public final class StepwiseEdit {
       return true;
     }
     List<Found<StagedRow>> staged = FileContents.stagedPastEnd(c, file, change.size(), c.budget());
-    staged.forEach(leases::dropStaged);
+    staged.forEach(new Staging(c)::dropStaged);
     c.spend(staged.size());
     return c.budget() > 0;
   }
@@ -309,7 +309,7 @@ public final class StepwiseEdit {
       case TRUNCATE, REPLACE -> new MasterReply.AttrReply(attr);
       case CLONE -> new ExtentReply.Cloned(attr, change.last().edits().getFirst().length());
       case COMMIT, SMALL_FILE, COMMIT_EXTENTS, COMMIT_FILES, COMMIT_PACK ->
-          FileCommits.reply(c, change.kind(), finishCommit(), List.of());
+          ContentChanges.reply(c, change.kind(), finishCommit(), List.of());
       case FOLD -> {
         Journals.end(c, Objects.requireNonNull(Journals.openOf(c, inode)));
         yield new MasterReply.Done();

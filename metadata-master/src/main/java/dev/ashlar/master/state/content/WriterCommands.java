@@ -1,8 +1,6 @@
 package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.namespace.DirectoryEntries;
-import dev.ashlar.master.state.namespace.Namespace;
-import dev.ashlar.master.state.object.Drafts;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.Inodes;
@@ -54,7 +52,7 @@ public final class WriterCommands {
       Command.Mknod file =
           new Command.Mknod(m.parent(), m.name(), m.mode(), m.uid(), m.gid(), m.policy());
       long inode = make(file);
-      new Drafts(c).admitWriter(inode);
+      new WriteAdmission(c).admitWriter(inode);
       return opened(inode, client, List.of());
     }
     if (m.exclusive() || existing.type() == FileType.SYMLINK) {
@@ -88,14 +86,14 @@ public final class WriterCommands {
     InodeRow parent = Inodes.directory(c, m.parent());
     Policy policy = Inodes.policyFor(c, m.parent(), m.policy());
     long inode = c.counters().nextInode();
-    c.putInode(file(inode, m.mode(), m.uid(), Namespace.group(parent, m.gid()), policy));
+    c.putInode(file(inode, m.mode(), m.uid(), Attrs.group(parent.attr(), m.gid()), policy));
     return inode;
   }
 
   public Opened stage(long client, Command.Stage m) {
     int gid = m.gid();
     if (m.policyParent() != 0) {
-      gid = Namespace.group(Inodes.directory(c, m.policyParent()), gid);
+      gid = Attrs.group(Inodes.directory(c, m.policyParent()).attr(), gid);
     }
     Policy policy = Inodes.policyFor(c, m.policyParent(), m.policy());
     if (m.chunks() != 0) {
@@ -120,7 +118,7 @@ public final class WriterCommands {
 
   public MasterReply acquire(long client, long inode) {
     Inodes.writableFile(c, inode);
-    leases.requireFree(inode);
+    new WriteAdmission(c).requireFree(inode);
     return opened(inode, client, List.of());
   }
 
@@ -158,7 +156,7 @@ public final class WriterCommands {
     InodeRow file = Inodes.writableFile(c, m.inode());
     FileContents.requireValidSize(m.size(), Inodes.policy(file.attr().policy()));
     if (m.epoch() == 0) {
-      leases.requireFree(m.inode());
+      new WriteAdmission(c).requireFree(m.inode());
     }
     ContentChange change = ContentChanges.of(m);
     if (StepwiseEdit.startIfLarge(c, file.attr(), change)) {

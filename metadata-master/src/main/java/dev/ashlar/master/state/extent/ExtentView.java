@@ -224,4 +224,11 @@ public record ExtentView(Tables t) {
     ends.forEach((start, end) -> ranges.add(new Range(start, end - start)));
     return RangeGrant.merge(ranges);
   }
+
+  public static void requireRange(long offset, long length) {
+    if (offset < 0 || length < 0 || offset > Long.MAX_VALUE - length) {
+      throw new Refusal(
+          ErrorCode.INVALID, "Invalid range: " + length + " bytes at offset " + offset);
+    }
+  }
 }

@@ -68,7 +68,7 @@ public record Reclamation(Changes c) {
     c.fileMaps().put(batch.inode, map.withReadable(readable));
     Origin origin = Origin.replaced(c, batch.inode);
     if (origin != null && !readable.needs(origin.life())) {
-      Origin.release(c, batch.inode);
+      releaseOrigin(c, batch.inode);
     }
     ExtentTable table = new ExtentTable(c, batch.inode);
     for (int i = 0; i < batch.ends.length; i++) {
@@ -98,7 +98,7 @@ public record Reclamation(Changes c) {
         }
       }
       if (budget > 0) {
-        Origin.release(c, inode);
+        releaseOrigin(c, inode);
         c.fileMaps().remove(inode);
         c.delete(Table.TOMBSTONES.key(inode));
         c.delete(Table.DELETED_ATTRS.key(inode));
@@ -108,7 +108,7 @@ public record Reclamation(Changes c) {
 
   /**
    * Takes the deleted origins of these frozen files out of the queue of files to purge, so that the
-   * leader stops examining them. {@link Origin#release} queues an origin again.
+   * leader stops examining them. {@link #releaseOrigin} queues an origin again.
    */
   public void keepOrigins(long[] frozenFiles) {
     for (long file : frozenFiles) {
@@ -129,6 +129,19 @@ public record Reclamation(Changes c) {
       if (c.budget() > 0 && map != null && map.deleted() && !c.isMapPinned(inode)) {
         var _ = new ExtentEditor(c, inode, map.version() + 1).punchWithinBudget(0, Long.MAX_VALUE);
         c.delete(Table.DELETED_ATTRS.key(inode));
+      }
+    }
+  }
+
+  /** Removes the origin of a file if it has one, and queues its extents for reclamation. */
+  public static void releaseOrigin(Changes c, long file) {
+    Origin origin = Origin.of(c, file);
+    if (origin != null) {
+      c.delete(Table.ORIGINS.key(file));
+      c.delete(Table.KEPT_VERSIONS.key(origin.inode(), origin.version(), file));
+      FileMap map = c.fileMap(origin.inode());
+      if (map != null) {
+        c.fileMaps().put(origin.inode(), map);
       }
     }
   }

@@ -24,7 +24,7 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.SliceRow;
-import dev.ashlar.master.state.tree.Quotas;
+import dev.ashlar.master.state.tree.QuotaTable;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
@@ -59,7 +59,8 @@ public record OldCommits(Changes c, DirectoryEntries names, long client, FileCom
   public MasterReply commit(ExtentCommand.CommitExtents m) {
     c.requireLevel(OldLevel.EXTENTS, "Overwriting, cloning or re-encoding a file");
     Leased target = new Leased(m.inode(), m.epoch(), m.baseVersion(), m.release());
-    File file = new File(target, m.edits(), m.size(), m.modifiedNs(), FileNamer.nameOf(m.link()));
+    File file =
+        new File(target, m.edits(), m.size(), m.modifiedNs(), ContentChanges.nameOf(m.link()));
     return commits.commitFile(
         new CommitFiles(m.inode(), m.epoch(), m.parts(), m.chunks(), List.of(file), m.next()),
         Kind.COMMIT_EXTENTS);
@@ -86,9 +87,9 @@ public record OldCommits(Changes c, DirectoryEntries names, long client, FileCom
     InodeRow file = Inodes.file(c, m.inode());
     Policy policy = LeaseTable.writerPolicy(c, file.attr());
     FileContents.requireValidSize(m.size(), policy);
-    Name name = FileNamer.nameOf(m.link());
+    Name name = ContentChanges.nameOf(m.link());
     FileNamer namer = new FileNamer(c, names);
-    if (Quotas.any(c)) {
+    if (QuotaTable.any(c)) {
       namer.check(file, name, m.release());
       namer.checkQuota(file, name, () -> ContentChanges.of(m, policy).last().edits(), m.size());
     }

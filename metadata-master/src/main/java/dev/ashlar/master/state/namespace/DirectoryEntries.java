@@ -9,10 +9,11 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.OldLevel;
+import dev.ashlar.master.state.table.RowChanges;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.LinkedFiles;
-import dev.ashlar.master.state.tree.SafetySnapshots;
+import dev.ashlar.master.state.tree.SafetySnapshotCommands;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -93,7 +94,7 @@ public final class DirectoryEntries {
   public void remove(long parent, String name, EntryRow entry) {
     boolean directory = entry.type() == FileType.DIRECTORY;
     if (directory) {
-      new SafetySnapshots(c).dropAll(entry.inode());
+      new SafetySnapshotCommands(c).dropAll(entry.inode());
     }
     note(ChangeKind.DELETED, parent, name, entry);
     c.delete(Table.ENTRIES.key(parent, name));
@@ -110,7 +111,7 @@ public final class DirectoryEntries {
       c.counters().countNames(-1, 0);
       Tombstones.record(c, row);
       if (Holds.isHeld(c, entry.inode())) {
-        new Holds(c).keepUnlinked(row);
+        contents.keepUnlinked(row);
       } else {
         contents.deleteInode(row);
       }
@@ -205,7 +206,7 @@ public final class DirectoryEntries {
     InodeRow row = Inodes.existing(c, directory);
     Attr a = row.attr();
     // Reset a directory's ctime from a clock that was ahead. Clients order a file's states by it.
-    if (a.changedNs() - c.cluster().timeNs() > Changes.MAX_SKEW_NS) {
+    if (a.changedNs() - c.cluster().timeNs() > RowChanges.MAX_SKEW_NS) {
       a = Attrs.content(a, a.size(), a.version(), a.modifiedNs(), 0);
     }
     c.putAttr(row, Attrs.entries(a, entries, links, c.nowNs()));

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.namespace;
 
 import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.object.FileVersion;
 import dev.ashlar.master.state.object.ObjectLocks;
 import dev.ashlar.master.state.object.VersionedKey;
 import dev.ashlar.master.state.object.VersionedMove;
@@ -38,36 +39,17 @@ public record Namespace(Changes c, DirectoryEntries names) {
   /** Longest target of a symbolic link in bytes, as on Linux. */
   private static final int MAX_TARGET_BYTES = 4095;
 
-  /** Unlike {@link #mkdir}, it applies the limit on keys, which old versions are exempt from. */
+  /**
+   * Unlike {@link Directories}, it applies the limit on keys, which old versions are exempt from.
+   */
   public AttrReply mkdirForClient(Command.Mkdir m) {
-    var _ = requireFreeName(m.parent(), m.name());
+    var _ = new Directories(c, names).requireFreeName(m.parent(), m.name());
     VersionedKey.requireDirectoryAllowed(c, m.parent(), m.name());
-    return mkdir(m);
-  }
-
-  public AttrReply mkdir(Command.Mkdir m) {
-    InodeRow parent = requireFreeName(m.parent(), m.name());
-    int inherited = parent.attr().mode() & Attrs.SET_GID;
-    long inode = c.counters().nextInode();
-    Attr attr =
-        Attrs.fresh(
-            inode,
-            FileType.DIRECTORY,
-            m.mode() | inherited,
-            m.uid(),
-            group(parent, m.gid()),
-            2,
-            0,
-            "",
-            c.nowNs());
-    c.putInode(new InodeRow(attr, 0, "", ""));
-    names.add(m.parent(), m.name(), inode);
-    c.counters().countNames(0, 1);
-    return attr(inode);
+    return new Directories(c, names).mkdir(m);
   }
 
   public MasterReply symlink(Command.Symlink s) {
-    InodeRow parent = requireFreeName(s.parent(), s.name());
+    InodeRow parent = new Directories(c, names).requireFreeName(s.parent(), s.name());
     int bytes = FileNames.toBytes(s.target()).length;
     if (bytes == 0 || !Inodes.isStorable(c, s.target())) {
       throw new Refusal(
@@ -90,7 +72,7 @@ public record Namespace(Changes c, DirectoryEntries names) {
                 FileType.SYMLINK,
                 0777,
                 s.uid(),
-                group(parent, s.gid()),
+                Attrs.group(parent.attr(), s.gid()),
                 0,
                 bytes,
                 "",
@@ -115,7 +97,7 @@ public record Namespace(Changes c, DirectoryEntries names) {
           ErrorCode.NOT_FOUND,
           "inode " + h.inode() + ": a staged file gets its name from a commit");
     }
-    requireFreeName(h.parent(), h.name());
+    new Directories(c, names).requireFreeName(h.parent(), h.name());
     VersionedMove.link(c, names, row, h);
     return attr(h.inode());
   }
@@ -131,7 +113,7 @@ public record Namespace(Changes c, DirectoryEntries names) {
     if (key != null) {
       key.requireRecoverable(entry);
     }
-    if (key == null || !key.hide(names)) {
+    if (key == null || !FileVersion.hide(key, names)) {
       names.remove(u.parent(), u.name(), entry);
     }
     return new Done();
@@ -151,7 +133,7 @@ public record Namespace(Changes c, DirectoryEntries names) {
           ErrorCode.CONFLICT, Inodes.path(c, m.directory()) + ": has changed since it was listed");
     }
     for (Command.Unlink each : m.unlinks()) {
-      new TreeGuard(c).check(tree -> tree.checkUnlink(each.parent(), each.name()));
+      TreeGuard.run(c, tree -> tree.requireRoomAfterUnlink(each.parent(), each.name()));
       var _ = unlink(each);
     }
     return attr(m.directory());
@@ -291,21 +273,6 @@ public record Namespace(Changes c, DirectoryEntries names) {
     Inodes.directory(c, parent);
     Inodes.validName(c, name);
     return Inodes.entry(c, parent, name);
-  }
-
-  private InodeRow requireFreeName(long parent, String name) {
-    InodeRow row = Inodes.directory(c, parent);
-    Inodes.validName(c, name);
-    if (c.entry(parent, name) != null) {
-      throw new Refusal(ErrorCode.EXISTS, Inodes.path(c, parent, name) + ": already exists");
-    }
-    ProtectionGuard.requireChangeable(c, parent, name);
-    return row;
-  }
-
-  /** Returns the group of a new inode, which a set-group-ID directory overrides with its own. */
-  public static int group(InodeRow parent, int gid) {
-    return Attrs.group(parent.attr(), gid);
   }
 
   private AttrReply attr(long inode) {

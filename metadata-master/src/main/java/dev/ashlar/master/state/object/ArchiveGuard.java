@@ -1,7 +1,7 @@
 package dev.ashlar.master.state.object;
 
 import dev.ashlar.master.state.namespace.Attributes;
-import dev.ashlar.master.state.posix.LeaseGrace;
+import dev.ashlar.master.state.posix.GraceTable;
 import dev.ashlar.master.state.posix.LockTable;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
@@ -57,7 +57,7 @@ public record ArchiveGuard(Changes c) {
   private void requireXattrChangeable(long inode, String xattr) {
     // Released gateways set the other settings with the same command as a mount of 0.5.0.
     if (xattr.equals(BucketXattrs.VERSIONING)
-        || (BucketXattrs.SETTINGS.contains(xattr) && new LeaseGrace(c).isFromMount())) {
+        || (BucketXattrs.SETTINGS.contains(xattr) && GraceTable.isFromMount(c))) {
       requireTreeLock(inode, inode, "only an S3 client can change " + xattr);
     } else if (!List.of(BucketXattrs.TAGS, BucketXattrs.ACL, Attributes.POLICY).contains(xattr)) {
       requireChangeable(inode);

@@ -4,26 +4,25 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
-import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ObjectCommand;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /** The multipart upload that a commit ends; see {@link ObjectCommand#COMPLETED_UPLOAD}. */
 record CompletedUpload(Changes c, long directory) {
-  /** Returns null if the commit ends no upload. Refuses it if the upload has ended. */
-  static @Nullable CompletedUpload check(Changes c, CommitFiles.Name name) {
-    byte[] value = ObjectWrite.directive(name, ObjectCommand.COMPLETED_UPLOAD);
+  /**
+   * Checks a commit's directive, and returns null without one. Refuses an upload that has ended.
+   */
+  static @Nullable CompletedUpload check(Changes c, byte @Nullable [] value) {
     if (value == null) {
       return null;
     }
     c.requireLevel(FeatureLevel.GUARDED_CHANGES, "Ending an upload in a commit");
     long directory = value.length == Long.BYTES ? ByteBuffer.wrap(value).getLong() : 0;
-    TreeGuard.requireLive(directory);
+    Inodes.requireLive(directory);
     InodeRow upload = c.inode(directory);
     InodeRow ofBucket = upload == null ? null : c.inode(upload.parent());
     InodeRow area = ofBucket == null ? null : c.inode(ofBucket.parent());

@@ -4,20 +4,15 @@ import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
-import dev.ashlar.master.state.table.Keys;
-import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectVersion;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 
 /**
  * The files in versioned buckets that are still being written. Only those can change in place.
@@ -31,52 +26,15 @@ import java.util.Map;
  * another.
  */
 public record Drafts(Changes c) {
-  /** The most hard links of a file that are searched for a name in a bucket. */
-  private static final int MAX_LINKS = 64;
-
-  /** Refuses to write to a version in place. Makes a new file in a versioned bucket a draft. */
-  public void admitWriter(long inode) {
-    InodeRow file = c.level() < FeatureLevel.VERSIONED_FILE_COMMANDS ? null : c.inode(inode);
-    if (file == null || file.parent() == 0 || isDraft(inode)) {
-      return;
-    }
-    admitWriter(file.attr(), file.parent(), file.name());
-    if (file.attr().links() > 1) {
-      Map<Long, Boolean> covered = new HashMap<>();
-      for (byte[] link : c.keys(Table.LINKS.key(inode), MAX_LINKS)) {
-        long directory = Keys.number(link, 1);
-        c.reads().requireWithinLimit();
-        if (covered.computeIfAbsent(directory, d -> VersionedKey.covers(c, d))) {
-          admitWriter(file.attr(), directory, Keys.name(link, 2));
-        }
-      }
-    }
-  }
-
-  private void admitWriter(Attr file, long directory, String name) {
-    VersionedKey key = VersionedKey.find(c, directory, name);
-    if (key == null) {
-      return;
-    }
-    key.requireRecoverable(c.entry(directory, name));
-    key.requireValid();
-    VersionChain.Entry current = key.current();
-    if (current != null && !isNew(file) && !key.isDisposable(current)) {
-      throw key.refusal(
-          "a write in place would destroy its present version: replace the file instead, as 'ashlar put' and 'mv' do");
-    }
-    var _ = key.replacement(); // fails now if the version could not be stored later
-    mark(file.inode());
-  }
 
   /** Whether a file has no content, and has never been a version. */
-  boolean isNew(Attr file) {
+  public boolean isNew(Attr file) {
     return file.size() == 0
         && VersionChain.stored(c, file.inode()).id() == 0
         && !KeyPath.hasDigest(c, file.inode());
   }
 
-  boolean isDraft(long inode) {
+  public boolean isDraft(long inode) {
     return c.level() >= FeatureLevel.VERSIONED_FILE_COMMANDS && c.bytes(key(inode)) != null;
   }
 
@@ -84,7 +42,7 @@ public record Drafts(Changes c) {
     return Inodes.xattrKey(inode, BucketXattrs.DRAFT);
   }
 
-  private void mark(long inode) {
+  public void mark(long inode) {
     c.put(key(inode), new byte[0]);
   }
 
@@ -112,7 +70,7 @@ public record Drafts(Changes c) {
     if (entry != null && entry.inode() == inode && !isNew(file.attr())) {
       VersionedKey key = VersionedKey.locate(c, file.parent(), List.of(file.name()));
       if (key != null && key.isValid()) {
-        Supersession.stamp(c, key.settings(), key.chain(), inode);
+        VersionChain.stamp(c, key.settings(), key.chain(), inode);
         retain(inode, key.bucket());
         c.spendReads();
       }
@@ -130,13 +88,13 @@ public record Drafts(Changes c) {
   /** See {@link ObjectCommand.SettleRestored}. */
   public void settleRestored(long inode) {
     c.requireLevel(FeatureLevel.VERSIONED_FILE_COMMANDS, "Versioning a restored file");
-    TreeGuard.requireLive(inode);
+    Inodes.requireLive(inode);
     InodeRow file = Inodes.file(c, inode);
     VersionedKey key = VersionedKey.locate(c, file.parent(), List.of(file.name()));
     VersionChain.Entry current = key == null ? null : key.current();
     if (key != null && current != null && !ObjectLocks.hasOrHad(c, inode)) {
       if (current.version().id() == 0) {
-        Supersession.stamp(c, key.settings(), key.chain(), inode);
+        VersionChain.stamp(c, key.settings(), key.chain(), inode);
       } else {
         key.chain().keepCurrentId(c);
       }

@@ -1,21 +1,18 @@
 package dev.ashlar.master.state.object;
 
 import dev.ashlar.master.state.content.FileNamer;
-import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.namespace.Attributes;
+import dev.ashlar.master.state.namespace.Directories;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.LinkedFiles;
 import dev.ashlar.master.state.tree.ReplicaGuard;
-import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -25,21 +22,18 @@ import dev.ashlar.protocol.message.ObjectReply;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /** Applies the commands of S3 gateways. */
 public record ObjectCommands(Changes c, DirectoryEntries entries) {
-  /** Bounds the work for a directory to which users have added extended attributes. */
-  private static final int MAX_XATTRS = 16;
 
   public MasterReply apply(ObjectCommand command) {
     switch (command) {
       case ObjectCommand.PutDirectory m -> {
         return new MasterReply.AttrReply(putDirectory(m));
       }
-      case ObjectCommand.Remove m -> new ObjectDeletions(c, entries, this).remove(m);
+      case ObjectCommand.Remove m -> new ObjectDeletions(c, entries, keys()).remove(m);
       case ObjectCommand.Delete m -> {
-        return new ObjectDeletions(c, entries, this).delete(m);
+        return new ObjectDeletions(c, entries, keys()).delete(m);
       }
       case ObjectCommand.MoveVersion m -> {
         return move(m);
@@ -52,8 +46,8 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       case ObjectCommand.SetBucketLock m -> BucketTable.setLock(c, m, false);
       case ObjectCommand.SetLimitedBucketLock m -> BucketTable.setLock(c, m.lock(), true);
       case ObjectCommand.SetLifecycle m -> LifecycleTable.set(c, m);
-      case ObjectCommand.SetRetention m -> ObjectLocks.setRetention(c, m);
-      case ObjectCommand.SetLegalHold m -> ObjectLocks.setLegalHold(c, m);
+      case ObjectCommand.SetRetention m -> ObjectLockCommands.setRetention(c, m);
+      case ObjectCommand.SetLegalHold m -> ObjectLockCommands.setLegalHold(c, m);
       case ObjectCommand.CreateAccessKey m -> AccessKeyTable.create(c, m);
       case ObjectCommand.CreateLimitedKey m -> AccessKeyTable.create(c, m);
       case ObjectCommand.RemoveAccessKey m -> AccessKeyTable.remove(c, m.id());
@@ -70,11 +64,11 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
     String key =
         Stream.concat(name.directories().stream(), Stream.of(name.name()))
             .collect(Collectors.joining("/", "", "/"));
-    KeyPath path = live(name.parent(), key);
+    KeyPath path = keys().live(name.parent(), key);
     ObjectWrite.requireUnreserved(BucketTable.of(c, name.parent()), path);
-    require(name.condition(), path.object(c, false), key);
+    keys().require(name.condition(), path.object(c, false), key);
     boolean hasDirectives = ObjectWrite.isMarked(c, name);
-    CompletedUpload upload = hasDirectives ? CompletedUpload.check(c, name) : null;
+    CompletedUpload upload = hasDirectives ? ObjectWrite.completedUpload(c, name) : null;
     List<CommitFiles.Xattr> xattrs =
         name.xattrs().stream()
             .filter(xattr -> !(hasDirectives && ObjectWrite.isDirective(xattr)))
@@ -92,20 +86,19 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       }
       long parent = namer.createParents(name, owner.uid(), owner.gid());
       inode =
-          namer.mkdir(
-              new Command.Mkdir(
-                  parent, name.name(), name.directoryMode(), owner.uid(), owner.gid()),
-              name.isObject());
+          new Directories(c, entries)
+              .mkdir(
+                  new Command.Mkdir(
+                      parent, name.name(), name.directoryMode(), owner.uid(), owner.gid()),
+                  name.isObject());
     } else {
       inode = existing.inode();
       new ReplicaGuard(c).requireTreeChangeable(inode);
-      unmark(inode);
-      noteAttributes(inode);
+      keys().unmark(inode);
+      keys().noteAttributes(inode);
     }
     xattrs.forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
-    if (c.level() >= OldLevel.BUCKET_HISTORY) {
-      ObjectLocks.lockFolder(c, inode, ObjectWrite.requestedLock(name), name.parent());
-    }
+    ObjectLockCommands.lockFolder(c, inode, ObjectWrite.requestedLock(name), name.parent());
     if (upload != null) {
       upload.end();
     }
@@ -115,13 +108,13 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
   private ObjectReply.Placed hide(ObjectCommand.HideVersion m) {
     c.requireLevel(FeatureLevel.VERSIONED_FILE_COMMANDS, "Hiding a version");
     ObjectReply.Placed placed = move(m.move());
-    new VersionedKey(c, placed.bucket(), List.of(placed.key().split("/", -1)))
-        .markIfVacant(entries);
+    FileVersion.markIfVacant(
+        new VersionedKey(c, placed.bucket(), List.of(placed.key().split("/", -1))), entries);
     return placed;
   }
 
   private ObjectReply.Placed move(ObjectCommand.MoveVersion m) {
-    TreeGuard.requireLive(m.inode());
+    Inodes.requireLive(m.inode());
     InodeRow file = Inodes.file(c, m.inode());
     VersionPlace place = VersionPlace.find(c, m.inode()).orElse(null);
     if (place == null
@@ -152,7 +145,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
     } else if (place.isArchived()
         && path.missing() == 1
         && path.deepestDirectory() == m.directory()) {
-      new ObjectDeletions(c, entries, this)
+      new ObjectDeletions(c, entries, keys())
           .promote(
               path,
               new VersionChain.Entry(
@@ -163,44 +156,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
         moved.parent(), moved.name(), place.bucket(), String.join("/", place.key()), twin != null);
   }
 
-  KeyPath live(long bucket, String key) {
-    TreeGuard.requireLive(bucket);
-    KeyPath path = KeyPath.of(c, bucket, key);
-    int found = path.rows().size() - 1;
-    if (found < path.names().size()) {
-      TreeGuard.requireLive(c, path.rows().getLast().attr().inode(), path.names().get(found));
-    }
-    return path;
-  }
-
-  /** Checks a condition. A file with an open journal has changes beyond its version. */
-  void require(CommitFiles.Condition condition, @Nullable Attr object, String key) {
-    if (object == null) {
-      if (condition.expectsFile()) {
-        throw missing(key);
-      }
-    } else if (!condition.equals(CommitFiles.Condition.ANY)
-        && (!condition.equals(new CommitFiles.Condition(object.inode(), object.version()))
-            || Journals.openOf(c, object.inode()) != null)) {
-      throw new Refusal(ErrorCode.EXISTS, key + ": was created or changed since it was read");
-    }
-  }
-
-  static Refusal missing(String key) {
-    return Refusal.noSuchName(key + ": no such object");
-  }
-
-  /** Tells watchers, and from level 6 the comparisons of snapshots, that a folder has changed. */
-  void noteAttributes(long directory) {
-    entries.noteAttributes(directory);
-    if (c.level() >= OldLevel.BUCKET_HISTORY) {
-      InodeRow row = Inodes.existing(c, directory);
-      c.putAttr(row, Attrs.links(row.attr(), row.attr().links(), c.nowNs()));
-    }
-  }
-
-  void unmark(long directory) {
-    c.delete(Inodes.xattrKey(directory, ObjectCommand.DIGEST));
-    c.keys(Inodes.xattrKey(directory, ObjectCommand.XATTR_PREFIX), MAX_XATTRS).forEach(c::delete);
+  private ObjectKeys keys() {
+    return new ObjectKeys(c, entries);
   }
 }

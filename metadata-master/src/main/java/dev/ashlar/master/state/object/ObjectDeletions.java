@@ -27,14 +27,13 @@ import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.List;
-import java.util.Set;
 
 /** Deletes objects and their versions. A directory has only the version "null". */
-record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objects) {
+record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectKeys keys) {
   void remove(ObjectCommand.Remove m) {
-    KeyPath path = objects.live(m.bucket(), m.key());
+    KeyPath path = keys.live(m.bucket(), m.key());
     if (path.target() == null || path.names().isEmpty()) {
-      throw ObjectCommands.missing(m.key());
+      throw ObjectKeys.missing(m.key());
     }
     var _ =
         delete(
@@ -43,7 +42,7 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
   }
 
   ObjectReply.Deleted delete(ObjectCommand.Delete m) {
-    KeyPath path = objects.live(m.bucket(), m.key());
+    KeyPath path = keys.live(m.bucket(), m.key());
     BucketSettings settings = BucketTable.of(c, m.bucket());
     if (settings.isVersioned() && !path.wantsDirectory()) {
       ObjectWrite.requireUnreserved(settings, path);
@@ -56,7 +55,7 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
         VersionChain.namesUnversioned(m.version())
             && !path.names().isEmpty()
             && (!m.onlyOld() || (target != null && KeyPath.isDeleted(c, target.inode())));
-    objects.require(m.condition(), named ? path.object(c, !m.version().isEmpty()) : null, m.key());
+    keys.require(m.condition(), named ? path.object(c, !m.version().isEmpty()) : null, m.key());
     if (named && target != null) {
 
       deleteUnversioned(m, path, target);
@@ -70,7 +69,7 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
     if (target.isDirectory()) {
       if (m.version().isEmpty() && ObjectLocks.isLocked(c, target.inode())) {
         new Attributes(c).store(target.inode(), BucketXattrs.DELETED, new byte[0]);
-        objects.noteAttributes(target.inode());
+        keys.noteAttributes(target.inode());
         return;
       }
       ObjectLocks.requireDeletable(c, target.inode(), m.bypassGovernance(), m.now());
@@ -81,9 +80,9 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
       ObjectWrite.requireOwnVersions(c, BucketSettings.NONE, path);
       new LinkedFiles(c).requireUnlink(parent, name);
     } else {
-      objects.unmark(target.inode());
+      keys.unmark(target.inode());
       if (!isRemovable(target.inode())) {
-        objects.noteAttributes(target.inode());
+        keys.noteAttributes(target.inode());
         return;
       }
     }
@@ -95,12 +94,10 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
   private ObjectReply.Deleted hide(
       ObjectCommand.Delete m, BucketSettings settings, VersionChain chain) {
     KeyPath path = chain.path();
-    objects.require(m.condition(), path.target(), m.key());
+    keys.require(m.condition(), path.target(), m.key());
     Supersession supersession = new Supersession(c, settings, chain);
     if (path.target() == null) { // a full quota must not prevent the deletion of an object
-      new Quotas(c)
-          .requireNewFile(
-              m.bucket(), Set.of(), supersession.missingDirectories(), null, null, () -> 0);
+      new Quotas(c).requireAddedFile(m.bucket(), supersession.missingDirectories(), 0);
     } else {
       ProtectionGuard.requireSnapshotsIntact(c, path.deepestDirectory(), path.names().getLast());
     }
@@ -115,7 +112,7 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
   private ObjectReply.Deleted deleteVersion(
       ObjectCommand.Delete m, BucketSettings settings, VersionChain chain) {
     Entry entry = chain.find(m.version());
-    objects.require(m.condition(), entry == null ? null : entry.attr(), m.key());
+    keys.require(m.condition(), entry == null ? null : entry.attr(), m.key());
     if (entry == null) {
       return new ObjectReply.Deleted(m.version(), false);
     }

@@ -1,37 +1,29 @@
 package dev.ashlar.master.state.object;
 
-import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.LockClock;
 import dev.ashlar.master.state.table.LockTerm;
 import dev.ashlar.master.state.table.MaxLock;
-import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.ClockReading;
-import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectLock.Mode;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.ArrayDeque;
-import java.util.Deque;
-import java.util.List;
 
 /**
  * Sets and enforces the locks of objects. A lock is a reserved extended attribute of its file: the
  * {@link ObjectLock}, and then the two bounds of its {@link LockTerm}. It stays after it has ended.
  */
 public final class ObjectLocks {
-  private record Row(ObjectLock lock, LockTerm term) {
+  record Row(ObjectLock lock, LockTerm term) {
     boolean isRetained(Tables t) {
       return lock.mode() != Mode.NONE && !term.hasEnded(LockClock.of(t));
     }
@@ -41,7 +33,7 @@ public final class ObjectLocks {
 
   private ObjectLocks() {}
 
-  private static Row row(Tables t, long inode) {
+  static Row row(Tables t, long inode) {
     byte[] value = t.bytes(Inodes.xattrKey(inode, ObjectLock.XATTR));
     if (value == null) {
       return NONE;
@@ -51,7 +43,7 @@ public final class ObjectLocks {
     return new Row(lock, new LockTerm(lock.untilMs(), bounds.getLong(), bounds.getLong()));
   }
 
-  private static void store(Changes c, long inode, ObjectLock lock, LockTerm term) {
+  static void store(Changes c, long inode, ObjectLock lock, LockTerm term) {
     c.put(
         Inodes.xattrKey(inode, ObjectLock.XATTR),
         ByteBuffer.allocate(ObjectLock.BYTES + 2 * Long.BYTES)
@@ -105,7 +97,7 @@ public final class ObjectLocks {
     require(c, inode, bypassGovernance);
   }
 
-  private static void advanceClock(Changes c, long inode, ClockReading now) {
+  static void advanceClock(Changes c, long inode, ClockReading now) {
     if (!now.equals(ClockReading.NONE) && row(c, inode).isRetained(c)) {
       var _ = LockClock.advance(c, now);
     }
@@ -119,7 +111,7 @@ public final class ObjectLocks {
     requireNotRetained(t, inode, row, bypassGovernance);
   }
 
-  private static void requireNotRetained(Tables t, long inode, Row row, boolean bypassGovernance) {
+  static void requireNotRetained(Tables t, long inode, Row row, boolean bypassGovernance) {
     boolean governance = row.lock.mode() == Mode.GOVERNANCE;
     if (row.isRetained(t) && !(governance && bypassGovernance)) {
       throw locked(
@@ -166,7 +158,7 @@ public final class ObjectLocks {
   }
 
   /** Never weakens a retention, which only a folder can have already. */
-  private static void retainByDefault(Changes c, long inode, long bucket) {
+  static void retainByDefault(Changes c, long inode, long bucket) {
     DefaultRetention rule = BucketTable.of(c, bucket).lock();
     Row old = row(c, inode);
     if (rule == null
@@ -180,93 +172,5 @@ public final class ObjectLocks {
     LockTerm term = LockTerm.fromRecentClock(LockClock.of(c), c.nowNs() / 1_000_000, termMs);
     term = old.isRetained(c) ? term.extendedTo(old.term) : term;
     store(c, inode, new ObjectLock(rule.mode(), term.dateMs(), old.lock.legalHold()), term);
-  }
-
-  /** A folder has only one version, so its lock never gets weaker when it is stored again. */
-  static void lockFolder(Changes c, long inode, ObjectLock requested, long bucket) {
-    if (requested.legalHold()) {
-      setLegalHold(c, new ObjectCommand.SetLegalHold(inode, true));
-    }
-    ObjectLock old = row(c, inode).lock;
-    if (requested.mode() == Mode.NONE) {
-      retainByDefault(c, inode, bucket);
-    } else if (old.mode() != requested.mode() || old.untilMs() < requested.untilMs()) {
-      setRetention(
-          c,
-          new ObjectCommand.SetRetention(
-              inode, requested.mode(), requested.untilMs(), false, ClockReading.NONE));
-    }
-  }
-
-  static void setRetention(Changes c, ObjectCommand.SetRetention m) {
-    requireLockable(c, m.inode());
-    advanceClock(c, m.inode(), m.now());
-    Row old = row(c, m.inode());
-    ObjectLock lock =
-        new ObjectLock(m.mode(), m.mode() == Mode.NONE ? 0 : m.untilMs(), old.lock.legalHold());
-    requireValid(lock);
-    LockTerm term = LockTerm.untilDate(LockClock.of(c), c.nowNs() / 1_000_000, lock.untilMs());
-    if (lock.mode() == old.lock.mode() && lock.untilMs() >= old.lock.untilMs()) {
-      term = term.extendedTo(old.term);
-    } else {
-      requireNotRetained(c, m.inode(), old, m.bypassGovernance());
-    }
-    keepVersionId(c, m.inode());
-    store(c, m.inode(), lock, term);
-    noteChange(c, m.inode());
-  }
-
-  static void setLegalHold(Changes c, ObjectCommand.SetLegalHold m) {
-    requireLockable(c, m.inode());
-    keepVersionId(c, m.inode());
-    Row old = row(c, m.inode());
-    store(c, m.inode(), new ObjectLock(old.lock.mode(), old.lock.untilMs(), m.on()), old.term);
-    noteChange(c, m.inode());
-  }
-
-  private static void noteChange(Changes c, long inode) {
-    if (c.level() >= OldLevel.BUCKET_HISTORY) {
-      Inodes.noteChange(c, inode);
-    }
-  }
-
-  /** A lock decides which of two versions keeps an id, so the file's id is stored first. */
-  private static void keepVersionId(Changes c, long inode) {
-    if (c.level() < OldLevel.UNIQUE_VERSION_IDS || Inodes.existing(c, inode).attr().isDirectory()) {
-      return;
-    }
-    Deque<String> names = new ArrayDeque<>();
-    long at = inode;
-    do {
-      InodeRow row = Inodes.existing(c, at);
-      names.addFirst(row.name());
-      at = row.parent();
-    } while (BucketTable.of(c, at).lock() == null);
-    List<String> key = List.copyOf(names);
-    if (!VersionChain.isReserved(key)) {
-      VersionChain.forCommand(c, KeyPath.of(c, at, key, false)).keepCurrentId(c);
-    }
-  }
-
-  /** A writer or a hard link could bypass the lock. */
-  private static void requireLockable(Changes c, long inode) {
-    TreeGuard.requireLive(inode);
-    boolean isFolder =
-        c.level() >= OldLevel.BUCKET_HISTORY
-            && Inodes.existing(c, inode).attr().isDirectory()
-            && KeyPath.hasDigest(c, inode);
-    InodeRow file = isFolder ? Inodes.existing(c, inode) : Inodes.writableFile(c, inode);
-    if (!BucketTable.hasLockAbove(c, file.parent())) {
-      throw notEnabled();
-    }
-    if (c.lease(inode) != null
-        || c.isBeingEdited(inode)
-        || Journals.openOf(c, inode) != null
-        || (!isFolder && file.attr().links() > 1)) {
-      throw new Refusal(
-          ErrorCode.CONFLICT,
-          Inodes.path(c, inode)
-              + ": cannot be locked while it is open for writing or has a hard link");
-    }
   }
 }

@@ -54,7 +54,7 @@ public final class ObjectWrite implements VersionWrite {
   private ObjectWrite(Changes c, Name name) {
     this.c = c;
     this.name = name;
-    upload = CompletedUpload.check(c, name);
+    upload = completedUpload(c, name);
     settings = BucketTable.of(c, name.parent());
     KeyPath path = path(c, name);
     replaced = path.target();
@@ -129,6 +129,10 @@ public final class ObjectWrite implements VersionWrite {
         .findFirst()
         .map(CommitFiles.Xattr::value)
         .orElse(null);
+  }
+
+  static @Nullable CompletedUpload completedUpload(Changes c, Name name) {
+    return CompletedUpload.check(c, directive(name, ObjectCommand.COMPLETED_UPLOAD));
   }
 
   public static ObjectLock requestedLock(Name name) {

@@ -2,8 +2,8 @@ package dev.ashlar.master.state.object;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import dev.ashlar.master.state.content.FileNamer;
 import dev.ashlar.master.state.content.LeaseTable;
+import dev.ashlar.master.state.namespace.Directories;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.object.VersionChain.Entry;
 import dev.ashlar.master.state.table.Changes;
@@ -14,7 +14,6 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.LinkedFiles;
 import dev.ashlar.master.state.tree.ProtectionGuard;
-import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -69,7 +68,7 @@ final class Supersession {
       throw inTheWay();
     }
     if (archive.missing() > 0) {
-      new TreeGuard(c).requireDepth(archive.deepestDirectory(), archive.missing());
+      Inodes.requireDepthBelow(c, archive.deepestDirectory(), archive.missing());
       ProtectionGuard.requireChangeable(
           c, archive.deepestDirectory(), archive.names().get(archive.rows().size() - 1));
     }
@@ -147,29 +146,7 @@ final class Supersession {
 
   /** Makes the file that now has the key the newest version. */
   void stamp(long inode) {
-    stamp(c, inode, newestId, suspended);
-  }
-
-  /** The same for a file that got the key in an earlier command. */
-  static void stamp(Changes c, BucketSettings settings, VersionChain chain, long inode) {
-    Entry newest = chain.newestOld();
-    stamp(
-        c,
-        inode,
-        newest == null ? Long.MAX_VALUE : Math.max(2, newest.version().id()),
-        settings.versioning() == BucketSettings.Versioning.SUSPENDED && chain.oldNull() == null);
-  }
-
-  private static void stamp(Changes c, long inode, long newestId, boolean isNull) {
-    InodeRow row = Inodes.existing(c, inode);
-    Attr attr = row.attr();
-    long id = Math.min(ObjectVersion.idOf(attr), newestId - 1);
-    c.putAttr(
-        row,
-        Attrs.content(attr, attr.size(), attr.version(), attr.modifiedNs(), Long.MAX_VALUE - id));
-    c.put(
-        Inodes.xattrKey(inode, ObjectVersion.XATTR),
-        new ObjectVersion(id, isNull, false, false).toBytes());
+    VersionChain.stamp(c, inode, newestId, suspended);
   }
 
   ObjectVersion addDeleteMarker(DirectoryEntries entries) {
@@ -219,7 +196,7 @@ final class Supersession {
       directory =
           entry != null
               ? entry.inode()
-              : new FileNamer(c, entries)
+              : new Directories(c, entries)
                   .mkdir(
                       new Command.Mkdir(directory, name, mode, bucket.uid(), bucket.gid()), true);
     }

@@ -2,6 +2,7 @@ package dev.ashlar.master.state.object;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import dev.ashlar.master.state.object.VersionChain.Entry;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -13,6 +14,8 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
+import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.ArrayList;
 import java.util.List;
@@ -289,5 +292,27 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
       return current;
     }
     return old == null ? null : named(old);
+  }
+
+  /** Makes a file that got its key in an earlier command the newest version. */
+  static void stamp(Changes c, BucketSettings settings, VersionChain chain, long inode) {
+    Entry newest = chain.newestOld();
+    stamp(
+        c,
+        inode,
+        newest == null ? Long.MAX_VALUE : Math.max(2, newest.version().id()),
+        settings.versioning() == BucketSettings.Versioning.SUSPENDED && chain.oldNull() == null);
+  }
+
+  static void stamp(Changes c, long inode, long newestId, boolean isNull) {
+    InodeRow row = Inodes.existing(c, inode);
+    Attr attr = row.attr();
+    long id = Math.min(ObjectVersion.idOf(attr), newestId - 1);
+    c.putAttr(
+        row,
+        Attrs.content(attr, attr.size(), attr.version(), attr.modifiedNs(), Long.MAX_VALUE - id));
+    c.put(
+        Inodes.xattrKey(inode, ObjectVersion.XATTR),
+        new ObjectVersion(id, isNull, false, false).toBytes());
   }
 }

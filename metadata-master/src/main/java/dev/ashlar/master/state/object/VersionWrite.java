@@ -5,7 +5,7 @@ import dev.ashlar.master.state.namespace.DirectoryEntries;
 /**
  * What a bucket adds to giving a file its name. The checks are done, and {@link #link} cannot fail.
  */
-public sealed interface VersionWrite permits ObjectWrite, VersionedKey.Replacement {
+public sealed interface VersionWrite permits ObjectWrite, FileVersion {
   long bucket();
 
   /** Whether the replaced file becomes an old version. */

@@ -1,7 +1,6 @@
 package dev.ashlar.master.state.object;
 
-import dev.ashlar.master.state.namespace.DirectoryEntries;
-import dev.ashlar.master.state.posix.Delegations;
+import dev.ashlar.master.state.posix.DelegationTable;
 import dev.ashlar.master.state.posix.LockTable;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
@@ -44,7 +43,7 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
     // A delegation in a bucket is older than this rule, and its operations are acknowledged.
     return key == null
             || (mayEditHistory(c, key.bucket) && LockTable.holdsTree(c, directory))
-            || Delegations.covering(c, directory).isPresent()
+            || DelegationTable.covering(c, directory).isPresent()
         ? null
         : key;
   }
@@ -101,7 +100,7 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
             <= ObjectRequest.MAX_KEY_BYTES;
   }
 
-  void requireValid() {
+  public void requireValid() {
     if (!isValid()) {
       throw invalidKey("choose another name");
     }
@@ -155,77 +154,14 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
   }
 
   /** The current version, if the entry is an object. */
-  VersionChain.@Nullable Entry current() {
+  public VersionChain.@Nullable Entry current() {
     return isValid() ? chain().current() : null;
   }
 
   /** Whether versioning is suspended and the file is the version "null", which S3 replaces too. */
-  boolean isDisposable(VersionChain.Entry current) {
+  public boolean isDisposable(VersionChain.Entry current) {
     return settings().versioning() == BucketSettings.Versioning.SUSPENDED
         && current.version().isNull();
-  }
-
-  /**
-   * Turns the object into an old version behind a delete marker. Returns false if there is none.
-   */
-  public boolean hide(DirectoryEntries entries) {
-    if (current() == null) {
-      return false;
-    }
-    Supersession supersession = new Supersession(c, settings(), chain());
-    supersession.run(entries);
-    var _ = supersession.addDeleteMarker(entries);
-    return true;
-  }
-
-  /**
-   * Adds a delete marker if the key has only old versions. It has an id even while versioning is
-   * suspended, because the marker "null" would replace a version.
-   */
-  void markIfVacant(DirectoryEntries entries) {
-    if (isValid() && chain().find("") == null && chain().newestOld() != null) {
-      var enabled = new BucketSettings(BucketSettings.Versioning.ENABLED, settings().lock());
-      var _ = new Supersession(c, enabled, chain()).addDeleteMarker(entries);
-    }
-  }
-
-  /** Checks that a new file can take this name. */
-  public Replacement replacement() {
-    requireValid();
-    return new Replacement(this);
-  }
-
-  /** Keeps the current version, if there is one, and gives its name to the next. */
-  public static final class Replacement implements VersionWrite {
-    private final VersionedKey key;
-    private final Supersession supersession;
-
-    private Replacement(VersionedKey key) {
-      this.key = key;
-      supersession = new Supersession(key.c, key.settings(), key.chain());
-    }
-
-    @Override
-    public long bucket() {
-      return key.bucket;
-    }
-
-    @Override
-    public boolean keepsReplaced() {
-      return supersession.keepsCurrent();
-    }
-
-    @Override
-    public int addedDirectories() {
-      return supersession.addedDirectories();
-    }
-
-    @Override
-    public void link(DirectoryEntries entries, long inode, Runnable plainLink) {
-      supersession.run(entries);
-      plainLink.run();
-      new Drafts(key.c).begin(inode);
-    }
   }
 
   private String shownKey() {
@@ -234,7 +170,7 @@ public record VersionedKey(Changes c, long bucket, List<String> names) {
         : ".../" + String.join("/", names.subList(names.size() - SHOWN_PARTS, names.size()));
   }
 
-  Refusal refusal(String problem) {
+  public Refusal refusal(String problem) {
     return refusal(ErrorReason.VERSIONED, problem);
   }
 

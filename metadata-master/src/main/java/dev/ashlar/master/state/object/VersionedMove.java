@@ -17,7 +17,6 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -92,13 +91,13 @@ public final class VersionedMove {
       xattrs = ObjectWrite.xattrs(c, moved);
     }
     if (to != null && KeyPath.isRegularFile(moved)) {
-      VersionWrite write = to.replacement();
+      VersionWrite write = FileVersion.of(to);
       if (write.keepsReplaced() && (from == null || from.bucket() != to.bucket())) {
         new Quotas(c).requireMove(rename.parent(), to.bucket(), moved.inode(), null);
       }
       write.link(entries, moved.inode(), plainMove);
     } else {
-      var _ = to != null && to.hide(entries);
+      var _ = to != null && FileVersion.hide(to, entries);
       plainMove.run();
       if (leavesVersion) {
         c.delete(Inodes.xattrKey(moved.inode(), ObjectVersion.XATTR));
@@ -106,7 +105,7 @@ public final class VersionedMove {
     }
     if (from != null && leavesVersion) {
       long clone = addEmptyClone(entries, xattrs);
-      var _ = from.hide(entries);
+      var _ = FileVersion.hide(from, entries);
       Cloning.fill(c, clone, moved);
     }
   }
@@ -127,7 +126,7 @@ public final class VersionedMove {
       throw needsCopy(key, "the file has too many extents to leave a version in one step");
     }
     long bytes = new ExtentView(c).usage(moved).allocatedBytes();
-    new Quotas(c).requireNewFile(key.bucket(), Set.of(), 0, null, null, () -> bytes);
+    new Quotas(c).requireAddedFile(key.bucket(), 0, bytes);
   }
 
   /** Gives the former name to a file with the attributes of the moved one. */
@@ -169,7 +168,7 @@ public final class VersionedMove {
     if (key == null) {
       plainLink.run();
     } else {
-      key.replacement().link(entries, m.inode(), plainLink);
+      FileVersion.of(key).link(entries, m.inode(), plainLink);
     }
   }
 }

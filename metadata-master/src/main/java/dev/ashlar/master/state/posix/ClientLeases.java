@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.posix;
 
-import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -55,7 +54,7 @@ public final class ClientLeases {
 
   /** Drops holds before locks, so that the client is fenced before another one gets its locks. */
   public static void dropHoldsAndLocks(Changes c, long epoch) {
-    if (!new Holds(c).dropAll(epoch) || !LockTable.dropAll(c, epoch)) {
+    if (!new HoldCommands(c).dropAll(epoch) || !LockTable.dropAll(c, epoch)) {
       c.cleanUpLater(new Continuation.DropHoldsAndLocks(epoch));
     }
   }

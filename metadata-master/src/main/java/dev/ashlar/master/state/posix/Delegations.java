@@ -3,6 +3,7 @@ package dev.ashlar.master.state.posix;
 import dev.ashlar.master.state.PosixLogCommand;
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.namespace.Acls;
+import dev.ashlar.master.state.namespace.Directories;
 import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.object.VersionedKey;
 import dev.ashlar.master.state.table.Changes;
@@ -10,7 +11,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.Quotas;
+import dev.ashlar.master.state.tree.QuotaTable;
 import dev.ashlar.master.state.tree.SnapshotFence;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
@@ -23,7 +24,6 @@ import dev.ashlar.protocol.message.PosixCommand.Hold;
 import dev.ashlar.protocol.message.PosixReply;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -42,22 +42,6 @@ import org.jspecify.annotations.Nullable;
  * hold.
  */
 public final class Delegations {
-  /**
-   * @param end also reserved, so that no inode has the number that names the range
-   * @param sequence the number of the last operation that was applied
-   * @param ancestors the directories above the delegated trees. Their names and policies are cached
-   *     too
-   */
-  public record Row(
-      Hold hold, long client, long first, long next, long end, long sequence, long[] ancestors) {
-    Row advanced(long newNext, long newSequence, long[] newAncestors) {
-      return new Row(hold, client, first, newNext, end, newSequence, newAncestors);
-    }
-
-    boolean covers(long inode) {
-      return inode >= first && inode < next;
-    }
-  }
 
   /** The answer to a request that must wait for a recall. */
   public static final ErrorReply RECALLED =
@@ -80,62 +64,18 @@ public final class Delegations {
     holds = new Holds(c);
   }
 
-  public static boolean any(Tables t) {
-    return !t.keys(Table.DELEGATIONS.key(), 1).isEmpty();
-  }
-
-  /** The delegation that includes an inode. */
-  public static Optional<Row> covering(Tables t, long inode) {
-    return firstEndingAfter(t, inode).filter(row -> row.covers(inode));
-  }
-
   /** Whether a delegation includes one of the directories of a name. */
   public static boolean coversAny(Tables t, CommitFiles.Name name) {
     return CommandTargets.of(t, targets -> targets.name(name)).directories().stream()
-        .anyMatch(inode -> covering(t, inode).isPresent());
+        .anyMatch(inode -> DelegationTable.covering(t, inode).isPresent());
   }
 
-  /** Whether a delegation may yet create an inode with this number. */
-  public static boolean isUnused(Tables t, long inode) {
-    return firstEndingAfter(t, inode).filter(row -> inode >= row.next).isPresent();
+  private DelegationTable.@Nullable Row of(Hold hold) {
+    return c.get(DelegationTable.Row.class, Table.DELEGATIONS.key(Holds.target(c, hold)));
   }
 
-  private static Optional<Row> firstEndingAfter(Tables t, long inode) {
-    return t.rows(Row.class, Table.DELEGATIONS.key(), Table.DELEGATIONS.key(inode), 1).stream()
-        .findFirst();
-  }
-
-  /** The delegations that another client waits for. */
-  public static List<Row> recalled(Tables t) {
-    return t.rows(Row.class, Table.DELEGATIONS.key()).stream()
-        .filter(row -> Holds.isRecalled(t, row.hold))
-        .toList();
-  }
-
-  /** The delegations that have inodes below a directory. */
-  static Stream<Row> below(Tables t, List<Long> directories) {
-    return directories.isEmpty()
-        ? Stream.empty()
-        : t.rows(Row.class, Table.DELEGATIONS.key()).stream()
-            .filter(row -> Arrays.stream(row.ancestors).anyMatch(directories::contains));
-  }
-
-  /** Whether a recall would revoke the delegation. */
-  public static boolean isLapsed(Tables t, Row row) {
-    return LeaseGrace.isLapsed(t, row.hold.clientLease());
-  }
-
-  /** Whether {@link #recall} would change anything. */
-  public static boolean needsRecall(Tables t, Row row) {
-    return !Holds.isRecalled(t, row.hold) || isLapsed(t, row);
-  }
-
-  private @Nullable Row of(Hold hold) {
-    return c.get(Row.class, Table.DELEGATIONS.key(Holds.target(c, hold)));
-  }
-
-  private void store(Row row) {
-    c.put(Table.DELEGATIONS.key(row.end), row);
+  private void store(DelegationTable.Row row) {
+    c.put(Table.DELEGATIONS.key(row.end()), row);
   }
 
   /**
@@ -145,31 +85,37 @@ public final class Delegations {
   PosixReply.Delegated delegate(long client, PosixCommand.Delegate m, Namespace namespace) {
     new LeaseGrace(c).requireResumed(m.hold().clientLease());
     long parent = m.directory().parent();
-    Row row = Holds.target(c, m.hold()) == 0 ? reserve(client, m.hold()) : of(m.hold());
-    long[] ancestors = row == null ? new long[0] : withAncestorsOf(parent, row.ancestors);
+    DelegationTable.Row row =
+        Holds.target(c, m.hold()) == 0 ? reserve(client, m.hold()) : of(m.hold());
+    long[] ancestors = row == null ? new long[0] : withAncestorsOf(parent, row.ancestors());
     if (row == null
-        || row.next == row.end
+        || row.next() == row.end()
         || ancestors.length > MAX_ANCESTORS
         || Holds.isRecalled(c, m.hold())
         || Acls.find(c, parent, Acl.DEFAULT) != null
-        || !Quotas.above(c, parent).isEmpty()
+        || !QuotaTable.above(c, parent).isEmpty()
         || VersionedKey.covers(c, parent)
         || SnapshotFence.covers(c, parent)) {
       return new PosixReply.Delegated(namespace.mkdirForClient(m.directory()).attr(), 0, "");
     }
     Attr directory =
-        c.asDelegated(row.next, c.nowNs(), () -> namespace.mkdir(m.directory()).attr());
-    store(row.advanced(row.next + 1, row.sequence, ancestors));
-    return new PosixReply.Delegated(directory, row.end, Inodes.policyFor(c, parent, "").toString());
+        c.asDelegated(
+            row.next(),
+            c.nowNs(),
+            () -> new Directories(c, namespace.names()).mkdir(m.directory()).attr());
+    store(row.advanced(row.next() + 1, row.sequence(), ancestors));
+    return new PosixReply.Delegated(
+        directory, row.end(), Inodes.policyFor(c, parent, "").toString());
   }
 
-  private @Nullable Row reserve(long client, Hold hold) {
+  private DelegationTable.@Nullable Row reserve(long client, Hold hold) {
     if (c.keys(Table.DELEGATIONS.key(), MAX_DELEGATIONS).size() == MAX_DELEGATIONS) {
       return null;
     }
     long first = c.counters().reserveInodes(RANGE + 1);
-    Row row = new Row(hold, client, first, first, first + RANGE, 0, new long[0]);
-    holds.registerDelegation(hold, row.end);
+    DelegationTable.Row row =
+        new DelegationTable.Row(hold, client, first, first, first + RANGE, 0, new long[0]);
+    holds.registerDelegation(hold, row.end());
     store(row);
     return row;
   }
@@ -184,9 +130,11 @@ public final class Delegations {
   }
 
   void giveBack(Hold hold) {
-    Row row = of(hold);
+    DelegationTable.Row row = of(hold);
     if (row != null) {
-      store(new Row(hold, row.client, row.next, row.next, row.end, row.sequence, new long[0]));
+      store(
+          new DelegationTable.Row(
+              hold, row.client(), row.next(), row.next(), row.end(), row.sequence(), new long[0]));
       holds.endRecall(hold);
     }
   }
@@ -198,23 +146,24 @@ public final class Delegations {
    */
   public @Nullable ErrorReply clearWay(
       long client, Consumer<CommandTargets> declared, boolean permitted) {
-    if (!any(c)) {
+    if (!DelegationTable.any(c)) {
       return null;
     }
     CommandTargets targets = CommandTargets.of(c, declared);
     // Even the holder's ordinary commands need a recall, or its cache of names would go stale.
-    Stream<Row> byName =
-        targets.directories().stream().flatMap(inode -> covering(c, inode).stream());
-    Stream<Row> byInode =
+    Stream<DelegationTable.Row> byName =
+        targets.directories().stream()
+            .flatMap(inode -> DelegationTable.covering(c, inode).stream());
+    Stream<DelegationTable.Row> byInode =
         targets.inodes().stream()
-            .flatMap(inode -> covering(c, inode).stream())
-            .filter(row -> row.client != client);
+            .flatMap(inode -> DelegationTable.covering(c, inode).stream())
+            .filter(row -> row.client() != client);
 
     List<Long> ends =
-        Stream.of(byName, byInode, below(c, targets.subtrees()))
+        Stream.of(byName, byInode, DelegationTable.below(c, targets.subtrees()))
             .flatMap(rows -> rows)
-            .filter(row -> permitted || !isLapsed(c, row))
-            .map(Row::end)
+            .filter(row -> permitted || !DelegationTable.isLapsed(c, row))
+            .map(DelegationTable.Row::end)
             .distinct()
             .toList();
     ends.forEach(this::recall);
@@ -222,27 +171,27 @@ public final class Delegations {
   }
 
   public void recall(long end) {
-    Row row = c.get(Row.class, Table.DELEGATIONS.key(end));
-    if (row == null || row.first == row.next) {
+    DelegationTable.Row row = c.get(DelegationTable.Row.class, Table.DELEGATIONS.key(end));
+    if (row == null || row.first() == row.next()) {
       return;
     }
-    if (isLapsed(c, row)) {
+    if (DelegationTable.isLapsed(c, row)) {
       revoke(row);
-    } else if (!Holds.isRecalled(c, row.hold)) {
-      holds.recall(row.hold, c.counters().nextEpoch());
+    } else if (!Holds.isRecalled(c, row.hold())) {
+      holds.recall(row.hold(), c.counters().nextEpoch());
     }
   }
 
   public void revokeIfStuck(PosixLogCommand.RevokeDelegation m) {
-    Row row = c.get(Row.class, Table.DELEGATIONS.key(m.end()));
-    if (row != null && row.sequence == m.sequence() && Holds.isRecalled(c, row.hold)) {
+    DelegationTable.Row row = c.get(DelegationTable.Row.class, Table.DELEGATIONS.key(m.end()));
+    if (row != null && row.sequence() == m.sequence() && Holds.isRecalled(c, row.hold())) {
       revoke(row);
     }
   }
 
-  private void revoke(Row row) {
-    holds.drop(row.hold);
-    new LeaseGrace(c).recordRevoked(row.hold.clientLease(), row.end);
+  private void revoke(DelegationTable.Row row) {
+    new HoldCommands(c).drop(row.hold());
+    new LeaseGrace(c).recordRevoked(row.hold().clientLease(), row.end());
   }
 
   /** Checks and applies one operation. A refusal changes nothing. */
@@ -252,11 +201,11 @@ public final class Delegations {
       long timeNs,
       Consumer<CommandTargets> declared,
       Runnable effect) {
-    Row row = of(operation.hold());
-    if (row == null || row.client != client) {
+    DelegationTable.Row row = of(operation.hold());
+    if (row == null || row.client() != client) {
       throw new Refusal(ErrorCode.LEASE_LOST, "The delegation has ended");
     }
-    if (operation.sequence() != row.sequence + 1) {
+    if (operation.sequence() != row.sequence() + 1) {
       throw new Refusal(
           ErrorCode.CONFLICT, "An earlier operation of the delegation was not applied");
     }
@@ -277,17 +226,18 @@ public final class Delegations {
                   ErrorCode.INVALID, command.getClass().getSimpleName() + " cannot be delegated");
         };
     if (!CommandTargets.of(c, declared).all().stream().allMatch(row::covers)
-        || (creates && (operation.inode() != row.next || row.next == row.end))) {
+        || (creates && (operation.inode() != row.next() || row.next() == row.end()))) {
       throw new Refusal(ErrorCode.INVALID, "The operation is outside its delegation");
     }
     var _ =
         c.asDelegated(
-            creates ? row.next : 0,
+            creates ? row.next() : 0,
             timeNs,
             () -> {
               effect.run();
               return true;
             });
-    store(row.advanced(creates ? row.next + 1 : row.next, operation.sequence(), row.ancestors));
+    store(
+        row.advanced(creates ? row.next() + 1 : row.next(), operation.sequence(), row.ancestors()));
   }
 }

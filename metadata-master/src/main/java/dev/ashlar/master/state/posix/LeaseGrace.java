@@ -10,7 +10,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -35,32 +34,10 @@ import org.jspecify.annotations.Nullable;
  * resumes, and can take no lease or lock before that.
  */
 public record LeaseGrace(Changes c) {
-  /** A client lease is older than the write leases under it, so it is among the first. */
-  private static final int EXAMINED_LEASES = 16;
-
-  /** The state of one client lease. */
-  public record Row(int graceSeconds, boolean lapsed) {}
 
   /** Returned rather than thrown, because a refusal would roll back the revocation. */
   private static final ErrorReply REVOKED =
       new ErrorReply(ErrorCode.RETRY, "The file was taken from a client that does not answer");
-
-  public static @Nullable Row find(Tables t, long clientLease) {
-    return t.get(Row.class, Table.GRACES.key(clientLease));
-  }
-
-  public static boolean isLapsed(Tables t, long clientLease) {
-    Row row = find(t, clientLease);
-    return row != null && row.lapsed;
-  }
-
-  /**
-   * Whether the sender has a client lease with a grace period, which a mount opens at its start.
-   */
-  public boolean isFromMount() {
-    return c.keys(Table.CLIENT_LEASES.key(c.owner().client()), EXAMINED_LEASES).stream()
-        .anyMatch(key -> find(c, Keys.number(key, 1)) != null);
-  }
 
   long open(long client, int graceSeconds) {
     if (graceSeconds < 1 || graceSeconds > PosixCommand.OpenClientLeaseWithGrace.MAX_SECONDS) {
@@ -71,14 +48,14 @@ public record LeaseGrace(Changes c) {
               + " s");
     }
     long clientLease = ClientLeases.open(c, client);
-    c.put(Table.GRACES.key(clientLease), new Row(graceSeconds, false));
+    c.put(Table.GRACES.key(clientLease), new GraceTable.Row(graceSeconds, false));
     return clientLease;
   }
 
   public void setLapsed(long clientLease, boolean lapsed) {
-    Row row = find(c, clientLease);
+    GraceTable.Row row = GraceTable.find(c, clientLease);
     if (row != null) {
-      c.put(Table.GRACES.key(clientLease), new Row(row.graceSeconds, lapsed));
+      c.put(Table.GRACES.key(clientLease), new GraceTable.Row(row.graceSeconds(), lapsed));
     }
   }
 
@@ -96,14 +73,14 @@ public record LeaseGrace(Changes c) {
   }
 
   public void dropHolds(PosixLogCommand.DropLapsedHolds m) {
-    if (isLapsed(c, m.clientLease())) {
+    if (GraceTable.isLapsed(c, m.clientLease())) {
       Arrays.stream(m.ids())
           .limit(c.budget())
           .mapToObj(id -> new PosixCommand.Hold(m.clientLease(), id))
           .filter(hold -> Holds.target(c, hold) != 0)
           .forEach(hold -> {
             recordRevoked(m.clientLease(), Holds.target(c, hold));
-            new Holds(c).drop(hold);
+            new HoldCommands(c).drop(hold);
           });
     }
   }
@@ -135,7 +112,7 @@ public record LeaseGrace(Changes c) {
   }
 
   void requireResumed(long clientLease) {
-    if (isLapsed(c, clientLease)) {
+    if (GraceTable.isLapsed(c, clientLease)) {
       throw new Refusal(
           ErrorCode.STALE_EPOCH, "Client lease " + clientLease + " has lapsed: resume it first");
     }
@@ -143,7 +120,7 @@ public record LeaseGrace(Changes c) {
 
   private boolean revokeWriterIf(long inode, LongPredicate ofClientLease) {
     long writer = Holds.writingClientLease(c, inode);
-    boolean revoke = writer != 0 && ofClientLease.test(writer) && isLapsed(c, writer);
+    boolean revoke = writer != 0 && ofClientLease.test(writer) && GraceTable.isLapsed(c, writer);
     if (revoke) {
       new LeaseTable(c).end(inode);
     }
@@ -158,7 +135,7 @@ public record LeaseGrace(Changes c) {
     List<PosixReply.Blocked> blockers =
         LockTable.conflicts(c, m.clientLease(), m.key(), m.ranges());
     if (blockers.isEmpty()
-        || !blockers.stream().allMatch(lock -> isLapsed(c, lock.clientLease()))) {
+        || !blockers.stream().allMatch(lock -> GraceTable.isLapsed(c, lock.clientLease()))) {
       return false;
     }
     long inode = m.key().inode();

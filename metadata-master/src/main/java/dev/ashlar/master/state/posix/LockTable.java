@@ -51,7 +51,7 @@ public final class LockTable {
   static PosixReply.@Nullable Blocked conflict(
       Tables t, long clientLease, LockKey key, List<LockRange> wanted) {
     return conflicts(t, clientLease, key, wanted).stream()
-        .filter(lock -> !LeaseGrace.isLapsed(t, lock.clientLease()))
+        .filter(lock -> !GraceTable.isLapsed(t, lock.clientLease()))
         .findFirst()
         .orElse(null);
   }

@@ -66,7 +66,7 @@ public final class PosixCommands {
       case PosixCommand.CreateHeld m -> {
         dropHolds(client, m.hold().clientLease(), m.dropped());
         long inode = writers.mknod(m.file()).attr().inode();
-        yield holds.hold(client, m.hold(), inode, PosixCommand.LeaseWish.IF_FREE, 0);
+        yield new HoldCommands(c).hold(client, m.hold(), inode, PosixCommand.LeaseWish.IF_FREE, 0);
       }
       case PosixCommand.CreateUnnamed m -> {
         dropHolds(client, m.hold().clientLease(), m.dropped());
@@ -74,12 +74,12 @@ public final class PosixCommands {
         new PendingCharges(c).chargeTo(m.file().parent(), inode);
         Acls.inherit(c, m.file().parent(), inode);
         holds.register(client, m.hold(), inode);
-        yield holds.hold(client, m.hold(), inode, PosixCommand.LeaseWish.IF_FREE, 0);
+        yield new HoldCommands(c).hold(client, m.hold(), inode, PosixCommand.LeaseWish.IF_FREE, 0);
       }
       case PosixCommand.RenameWithWhiteout m -> renameWithWhiteout(m);
       case PosixCommand.HoldFile m -> {
         dropHolds(client, m.hold().clientLease(), m.dropped());
-        yield holds.hold(client, m.hold(), m.inode(), m.wish(), m.retiredEpoch());
+        yield new HoldCommands(c).hold(client, m.hold(), m.inode(), m.wish(), m.retiredEpoch());
       }
       case PosixCommand.DropHolds m -> {
         dropHolds(client, m.clientLease(), m.ids());
@@ -102,7 +102,7 @@ public final class PosixCommands {
           ErrorCode.TOO_LARGE, "One command can drop at most " + MAX_DROPPED_HOLDS + " holds");
     }
     for (long id : ids) {
-      holds.drop(new PosixCommand.Hold(clientLease, id));
+      new HoldCommands(c).drop(new PosixCommand.Hold(clientLease, id));
     }
   }
 

@@ -25,7 +25,7 @@ import java.util.function.Consumer;
 public final class QueryTargets {
   private final Tables t;
   private final long client;
-  private final Map<Long, Delegations.Row> found = new TreeMap<>();
+  private final Map<Long, DelegationTable.Row> found = new TreeMap<>();
 
   private QueryTargets(Tables t, long client) {
     this.t = t;
@@ -33,17 +33,17 @@ public final class QueryTargets {
   }
 
   /** The delegations of other clients than {@code client}, which is 0 if the sender is unknown. */
-  public static List<Delegations.Row> delegations(
+  public static List<DelegationTable.Row> delegations(
       Tables t, long client, Consumer<QueryTargets> declared) {
     QueryTargets targets = new QueryTargets(t, client);
-    if (Delegations.any(t)) {
+    if (DelegationTable.any(t)) {
       declared.accept(targets);
     }
     return List.copyOf(targets.found.values());
   }
 
   public void inode(long inode) {
-    Delegations.covering(t, inode)
+    DelegationTable.covering(t, inode)
         .filter(row -> row.client() != client)
         .ifPresent(row -> found.put(row.end(), row));
   }
@@ -51,7 +51,7 @@ public final class QueryTargets {
   public void tree(long directory) {
     if (directory != 0) {
       inode(directory);
-      Delegations.below(t, List.of(directory)).forEach(row -> found.put(row.end(), row));
+      DelegationTable.below(t, List.of(directory)).forEach(row -> found.put(row.end(), row));
     }
   }
 

@@ -1,12 +1,10 @@
 package dev.ashlar.master.state.table;
 
-import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.protocol.NarrowPolicy;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,10 +52,10 @@ public final class BackupPins {
     }
   }
 
-  private final Changes c;
+  private final RowChanges c;
   private final List<Pin> pins;
 
-  BackupPins(Changes c) {
+  BackupPins(RowChanges c) {
     this.c = c;
     pins = new ArrayList<>(all(c));
   }
@@ -103,23 +101,5 @@ public final class BackupPins {
       }
     }
     return false;
-  }
-
-  /**
-   * Passes the chunks of an ended pin to older pins, or deletes them. Returns whether the budget
-   * sufficed.
-   */
-  public static boolean sweep(Changes c, long ended) {
-    BackupPins others = new BackupPins(c);
-    return c.forEachKey(
-        Table.PINNED_CHUNKS.key(ended),
-        key -> {
-          c.delete(key);
-          ChunkEntry entry =
-              Objects.requireNonNull(c.chunkEntry(Keys.number(key, 2), Keys.number(key, 1)));
-          if (!others.keep(Objects.requireNonNull(entry.row()), ended)) {
-            c.chunkChanges().deleteChunk(entry);
-          }
-        });
   }
 }

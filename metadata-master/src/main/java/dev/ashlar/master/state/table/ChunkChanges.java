@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 public final class ChunkChanges {
   private static final int MAX_HELD_CHUNKS = 1_024;
 
-  private final Changes c;
+  private final RowChanges c;
   private final WriteTxn txn;
   private final UndoLog undo;
   private final Map<Long, ChunkEntry> chunkEntries = new TreeMap<>();
@@ -30,7 +30,7 @@ public final class ChunkChanges {
   private @Nullable BackupPins pins;
   private int spillAt = MAX_HELD_CHUNKS;
 
-  ChunkChanges(Changes c, WriteTxn txn, UndoLog undo) {
+  ChunkChanges(RowChanges c, WriteTxn txn, UndoLog undo) {
     this.c = c;
     this.txn = txn;
     this.undo = undo;
@@ -155,5 +155,23 @@ public final class ChunkChanges {
         txn.put(Table.GROUP_DIGESTS.key(group), Encoding.encode(digests));
       }
     });
+  }
+
+  /**
+   * Passes the chunks of an ended pin to older pins, or deletes them. Returns whether the budget
+   * sufficed.
+   */
+  public boolean sweepPin(long ended) {
+    BackupPins others = new BackupPins(c);
+    return c.forEachKey(
+        Table.PINNED_CHUNKS.key(ended),
+        key -> {
+          c.delete(key);
+          ChunkEntry entry =
+              Objects.requireNonNull(c.chunkEntry(Keys.number(key, 2), Keys.number(key, 1)));
+          if (!others.keep(Objects.requireNonNull(entry.row()), ended)) {
+            deleteChunk(entry);
+          }
+        });
   }
 }

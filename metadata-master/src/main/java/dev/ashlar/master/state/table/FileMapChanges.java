@@ -12,12 +12,12 @@ import org.jspecify.annotations.Nullable;
 
 /** Buffers one command's changes to extent map headers, and updates their indexes on flush. */
 public final class FileMapChanges {
-  private final Changes c;
+  private final RowChanges c;
   private final WriteTxn txn;
   private final long firstNewInode;
   private final Map<Long, Optional<FileMap>> maps = new LinkedHashMap<>();
 
-  FileMapChanges(Changes c, WriteTxn txn, long firstNewInode) {
+  FileMapChanges(RowChanges c, WriteTxn txn, long firstNewInode) {
     this.c = c;
     this.txn = txn;
     this.firstNewInode = firstNewInode;

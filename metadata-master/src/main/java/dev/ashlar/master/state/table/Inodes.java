@@ -5,11 +5,15 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.internal.names.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ObjectCommand;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -218,14 +222,14 @@ public final class Inodes {
   }
 
   /** Removes the file capabilities, which must not pass to other content or another owner. */
-  public static void dropCapability(Changes c, long inode) {
+  public static void dropCapability(RowChanges c, long inode) {
     if (c.level() >= OldLevel.POSIX_PERMISSIONS) {
       c.delete(xattrKey(inode, Attrs.CAPABILITY));
     }
   }
 
   /** Removes the extended attributes that hold only for the present content of a file. */
-  public static void dropContentXattrs(Changes c, long inode) {
+  public static void dropContentXattrs(RowChanges c, long inode) {
     dropCapability(c, inode);
     if (c.level() >= OldLevel.OBJECTS) {
       c.delete(xattrKey(inode, ObjectCommand.DIGEST));
@@ -241,9 +245,62 @@ public final class Inodes {
    * Adds a nanosecond to the ctime. Comparisons of snapshots look only at changed inodes, while
    * lifecycle rules count from the ctime.
    */
-  public static void noteChange(Changes c, long inode) {
+  public static void noteChange(RowChanges c, long inode) {
     InodeRow row = existing(c, inode);
     Attr a = row.attr();
     c.putAttr(row, Attrs.content(a, a.size(), a.version(), a.modifiedNs(), a.changedNs() + 1));
+  }
+
+  /**
+   * Refuses to change an inode in a snapshot, which the command would otherwise report as missing.
+   */
+  public static void requireLive(long inode) {
+    if (SnapshotIds.isFrozen(inode)) {
+      throw new Refusal(
+          ErrorCode.PERMISSION,
+          ErrorReason.READ_ONLY_SNAPSHOT,
+          "",
+          ErrorReply.READ_ONLY_SNAPSHOT
+              + ": copy the files out of it, or use 'ashlar snapshot restore'");
+    }
+  }
+
+  /** Refuses a change under {@code .snapshots}, which would otherwise look like a missing name. */
+  public static void requireLive(Tables t, long directory, String missingName) {
+    if (missingName.equals(SnapshotIds.DIRECTORY) && SnapshotRow.anyOf(t, directory)) {
+      requireLive(SnapshotIds.of(SnapshotIds.LIST_SLOT, directory));
+    }
+  }
+
+  /**
+   * Refuses to add levels below a directory beyond the greatest depth, because every change updates
+   * the totals of all directories above it.
+   */
+  public static void requireDepthBelow(Tables t, long parent, int added) {
+    int levels = added;
+    for (InodeRow at = t.inode(parent); at != null && at.parent() != 0; at = t.inode(at.parent())) {
+      t.reads().count(1);
+      if (++levels > MAX_DEPTH) {
+        throw new Refusal(
+            ErrorCode.TOO_LARGE, "Directories can be nested " + MAX_DEPTH + " levels deep at most");
+      }
+    }
+  }
+
+  public static boolean isVolumeDirectory(Tables t, long directory) {
+    InodeRow row = t.inode(directory);
+    return row != null
+        && row.parent() == Attr.ROOT
+        && VolumeFiles.DIRECTORY.equals("/" + row.name());
+  }
+
+  public static SnapshotRow snapshot(Tables t, long directory, String name) {
+    SnapshotRow snapshot = SnapshotRow.byName(t, directory, name);
+    if (snapshot == null) {
+      throw new Refusal(
+          ErrorCode.NOT_FOUND,
+          path(t, directory) + " has no snapshot '" + name + "': see 'ashlar snapshot list'");
+    }
+    return snapshot;
   }
 }

@@ -111,7 +111,7 @@ public record LossRow(long version, List<Remains> blocks, boolean accepted, long
   }
 
   /** Stores this row, or deletes it if no block is incomplete. */
-  public void store(Changes c, ChunkRow chunk, Policy policy) {
+  public void store(RowChanges c, ChunkRow chunk, Policy policy) {
     byte[] key = Table.LOSSES.key(chunk.group(), chunk.chunk());
     if (incomplete() == 0) {
       c.delete(key);
@@ -122,7 +122,7 @@ public record LossRow(long version, List<Remains> blocks, boolean accepted, long
   }
 
   /** Deletes the row of a version that is being deleted, if it has one. */
-  static void forget(Changes c, long group, long chunk, long version) {
+  static void forget(RowChanges c, long group, long chunk, long version) {
     LossRow row = c.get(LossRow.class, Table.LOSSES.key(group, chunk));
     if (row != null && row.version == version) {
       c.delete(Table.LOSSES.key(group, chunk));

@@ -1,7 +1,6 @@
 package dev.ashlar.master.state.table;
 
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
-import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Keys.Table;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -78,21 +77,8 @@ public record Origin(long inode, long version, long until) {
     return new ExtentRow(0, 0, 0, 0, 0, 0, until);
   }
 
-  public void store(Changes c, long file) {
+  public void store(RowChanges c, long file) {
     c.put(Table.ORIGINS.key(file), this);
     c.put(Table.KEPT_VERSIONS.key(inode, version, file), new byte[0]);
-  }
-
-  /** Removes the origin of a file if it has one, and queues its extents for reclamation. */
-  public static void release(Changes c, long file) {
-    Origin origin = of(c, file);
-    if (origin != null) {
-      c.delete(Table.ORIGINS.key(file));
-      c.delete(Table.KEPT_VERSIONS.key(origin.inode, origin.version, file));
-      FileMap map = c.fileMap(origin.inode);
-      if (map != null) {
-        c.fileMaps().put(origin.inode, map);
-      }
-    }
   }
 }

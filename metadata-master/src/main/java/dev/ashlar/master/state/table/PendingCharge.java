@@ -28,7 +28,7 @@ public record PendingCharge(long directory, long reservedBytes, long replacedByt
   }
 
   public static @Nullable PendingCharge of(Tables t, long inode) {
-    return t instanceof Changes c && c.pendingCharges().containsKey(inode)
+    return t instanceof RowChanges c && c.pendingCharges().containsKey(inode)
         ? c.pendingCharges().get(inode)
         : t.get(PendingCharge.class, Table.PENDING_CHARGES.key(inode));
   }

@@ -1,8 +1,14 @@
 package dev.ashlar.master.state.table;
 
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.ProtectionRow.Hold;
+import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.message.TreeReply;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -64,5 +70,26 @@ public record ProtectionRow(@Nullable LockTerm lock, List<Hold> holds) {
         target.name,
         lock == null ? 0 : lock.expectedEndMs(clock),
         holds.stream().map(hold -> new TreeReply.Hold(hold.holder, hold.note)).toList());
+  }
+
+  /** The key prefix of all protected snapshots of the same directory or volume. */
+  public static byte[] siblings(Target target) {
+    return new Target(
+            target.directory(), target.name().substring(0, target.name().indexOf('@') + 1))
+        .key();
+  }
+
+  public static Refusal locked(Tables t, Target target, LockTerm lock, String consequence) {
+    return new Refusal(
+        ErrorCode.PERMISSION,
+        ErrorReason.SNAPSHOT_LOCKED,
+        "",
+        "Snapshot "
+            + target.operand(t)
+            + " is locked until "
+            + Instant.ofEpochMilli(lock.expectedEndMs(LockClock.of(t)))
+                .truncatedTo(ChronoUnit.SECONDS)
+            + ": "
+            + consequence);
   }
 }

@@ -5,11 +5,8 @@ import dev.ashlar.master.store.ReadTxn;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.NavigableSet;
-import java.util.Objects;
 import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -24,8 +21,6 @@ import org.jspecify.annotations.Nullable;
  * value. Keys are ended by a zero byte, which no name contains.
  */
 public final class RowHistory {
-  /** Bounds the work for one directory in a {@link #sweep}. */
-  private static final int EXAMINED_SNAPSHOTS = 128;
 
   private static final int PREFIX_BYTES = Table.HISTORY.key().length;
 
@@ -61,7 +56,7 @@ public final class RowHistory {
     return concat(Table.HISTORY.key(), key, 0).array();
   }
 
-  private static byte[] key(byte[] key, long snapshot) {
+  static byte[] key(byte[] key, long snapshot) {
     return concat(Table.HISTORY.key(), key, 9).put((byte) 0).putLong(snapshot).array();
   }
 
@@ -70,7 +65,7 @@ public final class RowHistory {
   }
 
   /** The key of the row that a key of HISTORY_INDEX names. */
-  private static byte[] rowOf(byte[] indexKey) {
+  static byte[] rowOf(byte[] indexKey) {
     return Arrays.copyOfRange(indexKey, PREFIX_BYTES + 8, indexKey.length);
   }
 
@@ -134,7 +129,7 @@ public final class RowHistory {
 
   /**
    * The first keys of a table, from a key on, that were saved under a range of snapshot ids. The
-   * order is that of the keys, so that a {@link #sweep} between two calls hides nothing.
+   * order is that of the keys, so that a {@link HistorySweep} between two calls hides nothing.
    */
   public static List<byte[]> changedKeys(
       Tables t, Table table, byte[] from, long firstId, long endId, int limit) {
@@ -157,41 +152,11 @@ public final class RowHistory {
     return next.isEmpty() ? Long.MAX_VALUE : Keys.number(next.getFirst(), 0);
   }
 
-  /**
-   * Passes the values of a deleted snapshot to the previous one if that sees them, and drops the
-   * others. Returns whether the budget sufficed.
-   */
-  public static boolean sweep(Changes c, long deleted) {
-    SnapshotRow previous = SnapshotRow.newestBefore(c, deleted);
-    Map<Long, Boolean> needed = new HashMap<>();
-    List<Subtree> older =
-        SnapshotRow.before(c, deleted, EXAMINED_SNAPSHOTS + 1).stream()
-            .map(row -> c.subtree(row, row.directory()))
-            .toList();
-    return c.forEachKey(
-        Table.HISTORY_INDEX.key(deleted),
-        indexKey -> {
-          byte[] key = rowOf(indexKey);
-          if (previous != null
-              && Keys.number(key, 0) < previous.nextInode()
-              && (!Table.ENTRIES.has(key)
-                  || needed.computeIfAbsent(
-                      Keys.number(key, 0), directory -> mayContain(c, older, directory)))) {
-            Saved seen = Objects.requireNonNull(seenBy(c, key, previous.id()));
-            if (seen.snapshot == deleted) {
-              save(c::put, key, previous.id(), seen.value);
-            }
-          }
-          c.delete(key(key, deleted));
-          c.delete(indexKey);
-          c.spendReads();
-        });
-  }
-
-  /** Whether one of these older snapshots may contain a directory; true if too costly to tell. */
-  private static boolean mayContain(Tables t, List<Subtree> older, long directory) {
-    return older.size() > EXAMINED_SNAPSHOTS
-        || older.stream()
-            .anyMatch(tree -> t.reads().isExhausted() || tree.containsDirectory(directory));
+  /** Up to {@code limit} inodes with saved rows, starting at {@code from}. */
+  public static List<Long> changedInodes(Tables t, long from, int limit) {
+    return seenBy(t.live(), Table.INODES.key(from), Keys.after(Table.INODES.key()), 0, limit)
+        .stream()
+        .map(saved -> Keys.number(saved.key(), 0))
+        .toList();
   }
 }

@@ -24,6 +24,12 @@ public record SnapshotRow(
     long createdNs,
     long nextInode,
     long heldBytes) {
+  /** Limited, because each version of a file slows down reads of its older versions. */
+  public static final int MAX_PER_DIRECTORY = 1_024;
+
+  /** Safety snapshots come on top of the others. */
+  public static final int MAX_SAFETY_PER_DIRECTORY = 256;
+
   /** The value of SNAPSHOT_NAMES and SNAPSHOT_SLOTS. */
   public record Ref(long id) {}
 

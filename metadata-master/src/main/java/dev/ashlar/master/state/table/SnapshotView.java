@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * that all queries and permission checks work on them. A directory with snapshots gets the entry
  * {@code .snapshots}, which a lookup finds and a scan does not.
  */
-final class SnapshotView implements ReadTxn {
+public final class SnapshotView implements ReadTxn {
   private static final byte[] LIST_KEY = Table.ENTRIES.key(0, SnapshotIds.DIRECTORY);
   private static final int LIST_MODE = 0555;
   private static final int PRIVATE_MODE = 0700;
@@ -34,20 +34,15 @@ final class SnapshotView implements ReadTxn {
   private final ReadMeter reads;
   private @Nullable Map<Integer, Optional<Frozen>> bySlot;
 
-  SnapshotView(ReadTxn live, ReadMeter reads) {
+  private SnapshotView(ReadTxn live, ReadMeter reads) {
     this.live = live;
     this.reads = reads;
   }
 
-  /** See {@link Tables#subtree}. */
-  Subtree subtree(@Nullable SnapshotRow snapshot, long top, ReadMeter meter) {
-    return snapshot == null
-        ? new Subtree(Tables.plain(live), top, 0, meter)
-        : new Subtree(Tables.plain(new FrozenTxn(live, snapshot)), top, snapshot.slot(), meter);
-  }
-
-  List<RowHistory.Saved> saved(byte[] from, byte[] toExclusive, int limit) {
-    return RowHistory.seenBy(live, from, toExclusive, 0, limit);
+  /** The live tables and the snapshots. */
+  public static Tables tables(ReadTxn txn) {
+    ReadMeter reads = new ReadMeter();
+    return new Tables(txn, new SnapshotView(txn, reads), reads);
   }
 
   private @Nullable Frozen frozen(int slot) {
@@ -59,7 +54,7 @@ final class SnapshotView implements ReadTxn {
             slot,
             _ ->
                 Optional.ofNullable(SnapshotRow.bySlot(Tables.plain(live), slot))
-                    .map(row -> new Frozen(row, subtree(row, row.directory(), reads))))
+                    .map(row -> new Frozen(row, Subtree.of(live, row, row.directory(), reads))))
         .orElse(null);
   }
 

@@ -3,6 +3,7 @@ package dev.ashlar.master.state.table;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
 import java.util.ArrayDeque;
@@ -33,12 +34,33 @@ public final class Subtree {
   /**
    * @param t the tables in the wanted state
    */
-  Subtree(Tables t, long top, int slot, ReadMeter reads) {
+  private Subtree(Tables t, long top, int slot, ReadMeter reads) {
     this.t = t;
     this.reads = reads;
     this.top = top;
     this.slot = slot;
     directories.put(top, true);
+  }
+
+  /**
+   * The tree below a directory.
+   *
+   * @param snapshot null for the live tree
+   * @param top the directory's own inode number
+   */
+  public static Subtree of(Tables t, @Nullable SnapshotRow snapshot, long top) {
+    return of(t.live(), snapshot, top, t.reads());
+  }
+
+  /** The live tree below a directory, with its reads charged to the given meter. */
+  public static Subtree of(Tables t, long top, ReadMeter meter) {
+    return of(t.live(), null, top, meter);
+  }
+
+  static Subtree of(ReadTxn live, @Nullable SnapshotRow snapshot, long top, ReadMeter meter) {
+    return snapshot == null
+        ? new Subtree(Tables.plain(live), top, 0, meter)
+        : new Subtree(Tables.plain(new FrozenTxn(live, snapshot)), top, snapshot.slot(), meter);
   }
 
   /** The tables in the state of this tree. */

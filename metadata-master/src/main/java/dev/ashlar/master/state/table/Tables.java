@@ -36,58 +36,37 @@ import org.jspecify.annotations.Nullable;
  * <i>row</i> is one key with its decoded value. {@link Changes} adds the writes.
  */
 public class Tables {
-  private static final int MAX_SEARCHED_REFERRERS = 16;
-
-  /** The most files, extents and frozen files that one search for a frozen file visits in all. */
-  private static final int MAX_FROZEN_SEARCH_STEPS = 256;
 
   private static final int CHUNK_PAGE = 1_000;
 
+  private final ReadTxn live;
   private final ReadTxn txn;
-  private final SnapshotView view;
   private final ReadMeter reads;
 
-  /** Shows the snapshots too; see {@link SnapshotView}. */
-  public Tables(ReadTxn txn) {
-    this(txn, true, new ReadMeter());
-  }
-
-  Tables(ReadTxn txn, boolean withSnapshots, ReadMeter reads) {
+  /**
+   * @param shown the rows that this object reads: the live ones, or a {@link SnapshotView} of them
+   */
+  Tables(ReadTxn live, ReadTxn shown, ReadMeter reads) {
+    this.live = live;
+    txn = shown;
     this.reads = reads;
-    view = new SnapshotView(txn, reads);
-    this.txn = withSnapshots ? view : txn;
   }
 
-  /** Shows only the rows of the transaction. */
+  /**
+   * Shows only the rows of the transaction. {@link SnapshotView#tables} shows the snapshots too.
+   */
   static Tables plain(ReadTxn txn) {
-    return new Tables(txn, false, new ReadMeter());
+    return new Tables(txn, txn, new ReadMeter());
+  }
+
+  /** The transaction without the snapshots. */
+  final ReadTxn live() {
+    return live;
   }
 
   /** The rows that walks of the tree have read through this object. */
   public final ReadMeter reads() {
     return reads;
-  }
-
-  /**
-   * The tree below a directory.
-   *
-   * @param snapshot null for the live tree
-   * @param top the directory's own inode number
-   */
-  public final Subtree subtree(@Nullable SnapshotRow snapshot, long top) {
-    return view.subtree(snapshot, top, reads);
-  }
-
-  /** The live tree below a directory, with its reads charged to the given meter. */
-  public final Subtree subtree(long top, ReadMeter meter) {
-    return view.subtree(null, top, meter);
-  }
-
-  /** Up to {@code limit} inodes with rows in the {@link RowHistory}, starting at {@code from}. */
-  public final List<Long> changedInodes(long from, int limit) {
-    return view.saved(Table.INODES.key(from), Keys.after(Table.INODES.key()), limit).stream()
-        .map(saved -> Keys.number(saved.key(), 0))
-        .toList();
   }
 
   public final <T extends Record> @Nullable T get(Class<T> type, byte[] key) {
@@ -249,91 +228,6 @@ public class Tables {
   /** Up to {@code limit} keys that have a prefix, from a key on. */
   public final List<byte[]> keysFrom(byte[] prefix, byte[] from, int limit) {
     return keysBetween(from, Keys.after(prefix), limit);
-  }
-
-  /** Up to {@code limit} existing files whose current version refers to a chunk. */
-  public final List<Long> filesOfChunk(long group, long chunk, int limit) {
-    ChunkEntry entry = chunkEntry(group, chunk);
-    if (entry == null || limit < 1) {
-      return List.of();
-    }
-    if (entry.row() == null) {
-      if (pack(entry.inode()) != null) {
-        return packFiles(entry.inode(), limit);
-      }
-      return inode(entry.inode()) == null ? List.of() : List.of(entry.inode());
-    }
-    List<Long> files = new ArrayList<>();
-    for (long file = nextReferrer(chunk, 0); file != 0; file = nextReferrer(chunk, file)) {
-      if (inode(file) != null && files.add(file) && files.size() == limit) {
-        break;
-      }
-    }
-    return files;
-  }
-
-  /**
-   * Whether several files refer to a chunk. Many deleted ones count too: a snapshot can keep the
-   * thousands of files of a pack, and every read would otherwise search them all.
-   */
-  public final boolean isShared(long group, long chunk) {
-    int seen = 0;
-    int existing = 0;
-    for (long file = nextReferrer(chunk, 0); file != 0; file = nextReferrer(chunk, file)) {
-      if (++seen > MAX_SEARCHED_REFERRERS || (inode(file) != null && ++existing == 2)) {
-        return true;
-      }
-    }
-    if (seen == 0 && filesOfChunk(group, chunk, 2).size() > 1) {
-      return true; // level 1 has no references
-    }
-    return existing == 1 && Origin.any(this) && isInFrozenFile(chunk);
-  }
-
-  /** Whether an existing frozen file shows bytes of a chunk; true if it is too costly to tell. */
-  private boolean isInFrozenFile(long chunk) {
-    byte[] references = Table.CHUNK_REFERENCES.key(chunk);
-    int steps = MAX_FROZEN_SEARCH_STEPS;
-    for (List<byte[]> next = keys(references, 1); !next.isEmpty() && steps > 0; steps--) {
-      long inode = Keys.number(next.getFirst(), 1);
-      List<byte[]> extents =
-          Origin.isKept(this, inode)
-              ? keys(Table.CHUNK_REFERENCES.key(chunk, inode), steps)
-              : List.of();
-      steps -= extents.size();
-      for (int i = 0; i < extents.size() && steps > 0; i++) {
-        List<Origin.Keeper> keepers = Origin.keepers(this, inode, extentOf(extents.get(i)), steps);
-        if (keepers.stream()
-            .anyMatch(k -> inode(k.file()) != null && Origin.isFrozen(this, k.file()))) {
-          return true;
-        }
-        steps -= keepers.size();
-      }
-      next = keysFrom(references, Table.CHUNK_REFERENCES.key(chunk, inode + 1), 1);
-    }
-    return steps <= 0;
-  }
-
-  private ExtentRow extentOf(byte[] reference) {
-    long inode = Keys.number(reference, 1);
-    long end = Keys.number(reference, 2);
-    long died = Keys.number(reference, 3);
-    byte[] key =
-        died == 0 ? Table.EXTENTS.key(inode, end) : Table.RETIRED_EXTENTS.key(inode, end, died);
-    return Objects.requireNonNull(get(ExtentRow.class, key));
-  }
-
-  /** The first inode above {@code after} with a current extent in the chunk, or 0. */
-  private long nextReferrer(long chunk, long after) {
-    long[] found = {0};
-    scan(
-        Table.CHUNK_REFERENCES.key(chunk),
-        Table.CHUNK_REFERENCES.key(chunk, after + 1),
-        (key, _) -> {
-          found[0] = Keys.number(key, 3) == 0 ? Keys.number(key, 1) : 0;
-          return found[0] == 0;
-        });
-    return found[0];
   }
 
   public @Nullable InodeRow inode(long inode) {

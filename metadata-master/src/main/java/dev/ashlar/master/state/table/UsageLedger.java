@@ -4,6 +4,7 @@ import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.TreeReply.Totals;
@@ -11,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -86,7 +88,7 @@ public final class UsageLedger {
   }
 
   /** Counts the next inodes within the budget, and queues their retired extents for reclamation. */
-  public static void countMore(Changes c) {
+  public static void countMore(RowChanges c, BiConsumer<Long, FileMap> requeue) {
     long from = cursor(c);
     if (from == COUNTED || c.unmigratedChunks(1) > 0) {
       return;
@@ -105,7 +107,7 @@ public final class UsageLedger {
       FileMap map = attr.isDirectory() ? null : c.fileMap(attr.inode());
       ledger.add(found.row().parent(), charge(attr, map), attr.isDirectory() ? 1 : 0);
       if (map != null && c.hasRetiredExtents(attr.inode())) {
-        c.fileMaps().put(attr.inode(), map);
+        requeue.accept(attr.inode(), map);
       }
     }
     ledger.store(c);
@@ -182,7 +184,7 @@ public final class UsageLedger {
     return rows.keySet().stream().filter(directory -> row(directory).totals.equals(Totals.NONE));
   }
 
-  void store(Changes c) {
+  void store(RowChanges c) {
     rows.forEach((directory, row) -> {
       if (row.totals.equals(Totals.NONE)) {
         c.delete(table.key(directory));
@@ -190,5 +192,13 @@ public final class UsageLedger {
         c.put(table.key(directory), row);
       }
     });
+  }
+
+  /** Refuses until the first usage count after an upgrade has finished. */
+  public static void requireCounted(Tables t) {
+    if (cursor(t) != COUNTED) {
+      throw new Refusal(
+          ErrorCode.RETRY, "The masters are still counting the files after an upgrade");
+    }
   }
 }

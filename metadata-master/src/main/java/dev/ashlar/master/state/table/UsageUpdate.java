@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * files, and the bytes that writers have not committed yet.
  */
 final class UsageUpdate {
-  private final Changes c;
+  private final RowChanges c;
   private final long cursor;
   private final List<Change> named = new ArrayList<>();
   private final List<Change> pending = new ArrayList<>();
@@ -28,7 +28,7 @@ final class UsageUpdate {
   /** The directories that the command removes, with their parents. */
   private final Map<Long, Long> removed = new LinkedHashMap<>();
 
-  private UsageUpdate(Changes c) {
+  private UsageUpdate(RowChanges c) {
     this.c = c;
     cursor = UsageLedger.cursor(c);
   }
@@ -36,7 +36,7 @@ final class UsageUpdate {
   /**
    * @param firstNew the first inode number that the command has allocated
    */
-  static void apply(Changes c, Set<Long> changed, long firstNew) {
+  static void apply(RowChanges c, Set<Long> changed, long firstNew) {
     if (changed.isEmpty()) {
       return;
     }

@@ -46,8 +46,9 @@ public final class FrozenSettings {
     for (long directory : directories.stream().distinct().toList()) {
       String path = tree.path(directory);
       if (path != null) {
-        Quotas.Row quota =
-            t.getOrDefault(Quotas.Row.class, Table.QUOTAS.key(directory), new Quotas.Row(0, 0));
+        QuotaTable.Row quota =
+            t.getOrDefault(
+                QuotaTable.Row.class, Table.QUOTAS.key(directory), new QuotaTable.Row(0, 0));
         found.add(
             new TreeReply.FrozenSettings(
                 tree.id(directory),
@@ -74,7 +75,7 @@ public final class FrozenSettings {
           ErrorCode.EXISTS, Inodes.path(c, m.directory()) + " has a schedule already");
     }
     SnapshotRow snapshot = SnapshotRow.bySlot(c, SnapshotIds.slot(m.frozen()));
-    Subtree tree = snapshot == null ? null : c.subtree(snapshot, snapshot.directory());
+    Subtree tree = snapshot == null ? null : Subtree.of(c, snapshot, snapshot.directory());
     long old = SnapshotIds.inode(m.frozen());
     byte[] row =
         tree == null || !tree.contains(old)

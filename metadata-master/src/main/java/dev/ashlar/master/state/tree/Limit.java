@@ -22,7 +22,7 @@ import java.util.function.Function;
  *
  * @param allowanceBytes by how much this change may exceed it; negative to count extra bytes
  */
-record Limit(long directory, Quotas.Row quota, long allowanceBytes, long allowanceFiles) {
+record Limit(long directory, QuotaTable.Row quota, long allowanceBytes, long allowanceFiles) {
   /** Bounds the amounts that clients state, so that their sums cannot overflow. */
   static final long MAX_AMOUNT = 1L << 50;
 
@@ -30,7 +30,7 @@ record Limit(long directory, Quotas.Row quota, long allowanceBytes, long allowan
 
   /** The quotas that apply when the command's sender adds to a directory, nearest first. */
   static List<Limit> on(Changes c, long directory) {
-    if (directory == 0 || !Quotas.any(c)) {
+    if (directory == 0 || !QuotaTable.any(c)) {
       return List.of();
     }
     Upload upload = Upload.in(c, directory);
@@ -38,7 +38,7 @@ record Limit(long directory, Quotas.Row quota, long allowanceBytes, long allowan
       return onPart(c, upload);
     }
     List<Limit> limits = new ArrayList<>();
-    Quotas.above(c, directory).forEach((at, quota) -> limits.add(new Limit(at, quota, 0, 0)));
+    QuotaTable.above(c, directory).forEach((at, quota) -> limits.add(new Limit(at, quota, 0, 0)));
     Overdrafts.Row overdraft = limits.isEmpty() ? null : Overdrafts.covering(c, directory);
     return overdraft == null
         ? limits
@@ -50,12 +50,12 @@ record Limit(long directory, Quotas.Row quota, long allowanceBytes, long allowan
    * the space of the object being replaced. A quota inside the bucket counts only this upload.
    */
   private static List<Limit> onPart(Changes c, Upload upload) {
-    Map<Long, Quotas.Row> containing = Quotas.above(c, upload.directory());
+    Map<Long, QuotaTable.Row> containing = QuotaTable.above(c, upload.directory());
     KeyPath target = upload.target(c);
     Attr object = target.target();
     FileMap map = object == null ? null : c.fileMap(object.inode());
     long replaced = map == null ? 0 : map.totals().bytes();
-    Map<Long, Quotas.Row> quotas = Quotas.above(c, target.deepestDirectory());
+    Map<Long, QuotaTable.Row> quotas = QuotaTable.above(c, target.deepestDirectory());
     quotas.putAll(containing);
     List<Limit> limits = new ArrayList<>();
     quotas.forEach((at, quota) -> {

@@ -23,11 +23,11 @@ public record LinkedFiles(Changes c) {
   private static final int EXAMINED_NAMES = 64;
 
   boolean apply() {
-    return c.level() >= OldLevel.PENDING_USAGE && Quotas.any(c);
+    return c.level() >= OldLevel.PENDING_USAGE && QuotaTable.any(c);
   }
 
   private Set<Long> quotas(long directory) {
-    return Quotas.above(c, directory).keySet();
+    return QuotaTable.above(c, directory).keySet();
   }
 
   /** Whether every quota that applies to {@code other} also applies to {@code directory}. */

@@ -67,7 +67,7 @@ public record PendingCharges(Changes c) {
    */
   public boolean reserve(AllocateChunks m) {
     InodeRow file =
-        c.level() >= OldLevel.PENDING_USAGE && Quotas.any(c) ? c.inode(m.inode()) : null;
+        c.level() >= OldLevel.PENDING_USAGE && QuotaTable.any(c) ? c.inode(m.inode()) : null;
     if (file == null) {
       return false;
     }
@@ -121,7 +121,7 @@ public record PendingCharges(Changes c) {
     PendingCharge old = of(file.attr().inode());
     Totals before = totals(old, file);
     if (file.parent() != 0) {
-      Limit.require(c, limits, _ -> Quotas.amount(growth - before.allocatedBytes(), 0));
+      Limit.require(c, limits, _ -> QuotaTable.amount(growth - before.allocatedBytes(), 0));
     } else {
       require(limits, before, totals(old.reserving(growth, replacedAfterCommit(file, old)), file));
     }
@@ -129,7 +129,7 @@ public record PendingCharges(Changes c) {
 
   private void require(List<Limit> limits, Totals before, Totals after) {
     Totals added = after.plus(before.negated());
-    Limit.require(c, limits, _ -> Quotas.amount(added.allocatedBytes(), 0));
+    Limit.require(c, limits, _ -> QuotaTable.amount(added.allocatedBytes(), 0));
     for (Limit limit : limits) {
       limit.requireReplacing(c, Math.min(added.bytes(), added.bytes() - added.allocatedBytes()));
     }

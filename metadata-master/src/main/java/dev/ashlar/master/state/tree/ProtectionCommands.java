@@ -11,6 +11,7 @@ import dev.ashlar.master.state.table.ProtectionRow.Hold;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.access.Caller;
@@ -31,7 +32,7 @@ public record ProtectionCommands(Changes c) {
   private static final int MAX_NOTE_BYTES = 512;
 
   /** The limit on locks, which leaves snapshots and holds free for restores and replication. */
-  private static final int MAX_LOCKED = SnapshotCommands.MAX_PER_DIRECTORY - 16;
+  private static final int MAX_LOCKED = SnapshotRow.MAX_PER_DIRECTORY - 16;
 
   private static final int MAX_LOCKED_IN_ALL = SnapshotCommands.MAX_SNAPSHOTS - 1_024;
 
@@ -43,9 +44,9 @@ public record ProtectionCommands(Changes c) {
     if (target.isOfVolume()) {
       requireIdle(target);
     }
-    new SafetySnapshots(c).keep(target);
+    new SafetySnapshotCommands(c).keep(target);
     if (row.lock() == null) {
-      requireRoom(siblings(target), MAX_LOCKED, "This directory or volume has ");
+      requireRoom(ProtectionRow.siblings(target), MAX_LOCKED, "This directory or volume has ");
       if (!target.isOfVolume() && SafetySnapshots.hasOthers(c, MAX_LOCKED_IN_ALL + 1)) {
         throw new Refusal(
             ErrorCode.TOO_LARGE,
@@ -57,7 +58,7 @@ public record ProtectionCommands(Changes c) {
     LockTerm term = LockTerm.fromCurrentClock(LockClock.advance(c, now), termMs);
     LockTerm old = row.lock();
     if (old != null && term.dateMs() < old.dateMs() && term.maxRunningMs() < old.maxRunningMs()) {
-      throw ProtectionGuard.locked(c, target, old, "a lock can only be extended");
+      throw ProtectionRow.locked(c, target, old, "a lock can only be extended");
     }
     new ProtectionRow(old == null ? term : old.extendedTo(term), row.holds()).store(c, target);
   }
@@ -96,7 +97,7 @@ public record ProtectionCommands(Changes c) {
       throw new Refusal(
           ErrorCode.TOO_LARGE, "The note of a hold has at most " + MAX_NOTE_BYTES + " bytes");
     }
-    new SafetySnapshots(c).keep(target);
+    new SafetySnapshotCommands(c).keep(target);
     add(target, new Hold(holder, note, 0), MAX_NAMED_HOLDS);
     new ReplicaRoles(c).held(target, holder, note);
   }
@@ -167,7 +168,8 @@ public record ProtectionCommands(Changes c) {
     if (target.isOfVolume() && row.equals(ProtectionRow.NONE)) {
       // Volume snapshots are unlimited, so protected ones get the limits of directories.
       Caller caller = c.caller();
-      requireRoom(siblings(target), SnapshotCommands.MAX_PER_DIRECTORY, "This volume has ");
+      requireRoom(
+          ProtectionRow.siblings(target), SnapshotRow.MAX_PER_DIRECTORY, "This volume has ");
       requireRoom(
           Table.SNAPSHOT_PROTECTIONS.key(target.directory()),
           caller != null && caller.isRestricted()
@@ -176,13 +178,6 @@ public record ProtectionCommands(Changes c) {
           "The volumes have ");
     }
     return row;
-  }
-
-  /** The key prefix of all protected snapshots of the same directory or volume. */
-  static byte[] siblings(Target target) {
-    return new Target(
-            target.directory(), target.name().substring(0, target.name().indexOf('@') + 1))
-        .key();
   }
 
   private void requireRoom(byte[] prefix, int limit, String subject) {
@@ -197,7 +192,7 @@ public record ProtectionCommands(Changes c) {
 
   private void requireSnapshot(Target target) {
     if (!target.isOfVolume()) {
-      var _ = SnapshotCommands.named(c, target.directory(), target.name());
+      var _ = Inodes.snapshot(c, target.directory(), target.name());
       return;
     }
     EntryRow entry = Inodes.entryIfValid(c, target.directory(), target.name());
@@ -205,7 +200,7 @@ public record ProtectionCommands(Changes c) {
       throw new Refusal(
           ErrorCode.NOT_FOUND, "There is no such snapshot of a volume: see 'ashlar volume info'");
     }
-    if (!Quotas.isVolumeDirectory(c, target.directory())) {
+    if (!Inodes.isVolumeDirectory(c, target.directory())) {
       throw new Refusal(
           ErrorCode.PERMISSION,
           "Locking or holding "

@@ -8,7 +8,6 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.LockClock;
 import dev.ashlar.master.state.table.LockTerm;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.ProtectionRow;
@@ -17,6 +16,7 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.table.Subtree;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
@@ -30,8 +30,6 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.List;
 
 /**
@@ -56,7 +54,8 @@ public final class ProtectionGuard {
   static void requireRemovable(Tables t, Target target) {
     ProtectionRow row = ProtectionRow.of(t, target);
     if (row.lock() != null) {
-      throw locked(t, target, row.lock(), "nobody can remove or change it before then");
+      throw ProtectionRow.locked(
+          t, target, row.lock(), "nobody can remove or change it before then");
     }
     if (!row.holds().isEmpty()) {
       ProtectionRow.Hold hold = row.holds().getFirst();
@@ -77,20 +76,6 @@ public final class ProtectionGuard {
                   target.operand(t),
                   hold.holder()));
     }
-  }
-
-  static Refusal locked(Tables t, Target target, LockTerm lock, String consequence) {
-    return new Refusal(
-        ErrorCode.PERMISSION,
-        ErrorReason.SNAPSHOT_LOCKED,
-        "",
-        "Snapshot "
-            + target.operand(t)
-            + " is locked until "
-            + Instant.ofEpochMilli(lock.expectedEndMs(LockClock.of(t)))
-                .truncatedTo(ChronoUnit.SECONDS)
-            + ": "
-            + consequence);
   }
 
   /**
@@ -205,7 +190,7 @@ public final class ProtectionGuard {
         if (t.reads().isExhausted()
             || (snapshot != null
                 && inode < snapshot.nextInode()
-                && t.subtree(snapshot, snapshot.directory()).contains(inode))) {
+                && Subtree.of(t, snapshot, snapshot.directory()).contains(inode))) {
           return true;
         }
       }
@@ -241,11 +226,12 @@ public final class ProtectionGuard {
       for (byte[] key :
           c.keys(
               Table.SNAPSHOT_NAMES.key(parent),
-              SnapshotCommands.MAX_PER_DIRECTORY + SafetySnapshots.MAX_PER_DIRECTORY)) {
+              SnapshotRow.MAX_PER_DIRECTORY + SnapshotRow.MAX_SAFETY_PER_DIRECTORY)) {
         Target snapshot = Target.of(key);
         LockTerm lock = ProtectionRow.of(c, snapshot).lock();
         if (lock != null) {
-          throw locked(c, snapshot, lock, "an entry named " + name + " would hide it");
+          throw ProtectionRow.locked(
+              c, snapshot, lock, "an entry named " + name + " would hide it");
         }
       }
     }
@@ -264,7 +250,7 @@ public final class ProtectionGuard {
     if (directory) {
       BucketTable.requireMovable(c, entry.inode());
     }
-    if (Quotas.isVolumeDirectory(c, directory ? entry.inode() : parent)) {
+    if (Inodes.isVolumeDirectory(c, directory ? entry.inode() : parent)) {
       byte[] prefix =
           directory
               ? Table.SNAPSHOT_PROTECTIONS.key(entry.inode())

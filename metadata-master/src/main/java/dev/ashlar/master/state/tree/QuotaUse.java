@@ -32,6 +32,6 @@ public record QuotaUse(Totals named, PendingUsage pending, long replacingBytes) 
   }
 
   public Totals total() {
-    return named.plus(Quotas.amount(pending.unnamedBytes() + pending.uploadBytes(), 0));
+    return named.plus(QuotaTable.amount(pending.unnamedBytes() + pending.uploadBytes(), 0));
   }
 }

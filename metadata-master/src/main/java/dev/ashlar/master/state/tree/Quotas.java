@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.tree;
 
-import dev.ashlar.master.state.content.ExtentEdits;
 import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.Changes;
@@ -12,7 +11,6 @@ import dev.ashlar.master.state.table.PendingCharge;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.JournalFormat;
@@ -22,9 +20,7 @@ import dev.ashlar.protocol.message.ExtentCommand.Edit;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply.Totals;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.SequencedMap;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -45,9 +41,6 @@ public final class Quotas {
    */
   private static final int EXTENTS_PER_EDIT = 16;
 
-  /** The value of QUOTAS; 0 stands for no limit. */
-  public record Row(long maxBytes, long maxFiles) {}
-
   /** The value of QUOTAS if a promotion has set it, also after later changes of its limits. */
   private record ReplicatedRow(long maxBytes, long maxFiles, boolean replicated) {}
 
@@ -61,13 +54,13 @@ public final class Quotas {
 
   MasterReply set(TreeCommand.SetQuota m, boolean replicated) {
     Inodes.directory(c, m.directory());
-    SnapshotCommands.requireCounted(c);
+    UsageLedger.requireCounted(c);
     if (m.maxBytes() < 0 || m.maxFiles() < 0) {
       throw new Refusal(ErrorCode.INVALID, "A quota must not be negative");
     }
     if (m.maxBytes() == 0 && m.maxFiles() == 0) {
       c.delete(Table.QUOTAS.key(m.directory()));
-    } else if (isVolumeDirectory(c, m.directory())) {
+    } else if (Inodes.isVolumeDirectory(c, m.directory())) {
       throw new Refusal(
           ErrorCode.INVALID,
           VolumeFiles.DIRECTORY + " cannot have a quota: each volume is limited by its size");
@@ -76,7 +69,7 @@ public final class Quotas {
           Table.QUOTAS.key(m.directory()),
           replicated || isReplicated(m.directory())
               ? new ReplicatedRow(m.maxBytes(), m.maxFiles(), true)
-              : new Row(m.maxBytes(), m.maxFiles()));
+              : new QuotaTable.Row(m.maxBytes(), m.maxFiles()));
     }
     return new MasterReply.Done();
   }
@@ -92,36 +85,6 @@ public final class Quotas {
     }
   }
 
-  public static boolean any(Tables t) {
-    return !t.keys(Table.QUOTAS.key(), 1).isEmpty();
-  }
-
-  public static boolean isVolumeDirectory(Tables t, long directory) {
-    InodeRow row = t.inode(directory);
-    return row != null
-        && row.parent() == Attr.ROOT
-        && VolumeFiles.DIRECTORY.equals("/" + row.name());
-  }
-
-  /** The quotas that apply to the contents of a directory, by directory and nearest first. */
-  public static SequencedMap<Long, Row> above(Tables t, long directory) {
-    SequencedMap<Long, Row> quotas = new LinkedHashMap<>();
-    if (directory != 0 && any(t) && !isVolumeDirectory(t, directory)) {
-      for (long at = directory; at != 0; at = UsageLedger.parent(t, at)) {
-        t.reads().count(2);
-        Row quota = t.get(Row.class, Table.QUOTAS.key(at));
-        if (quota != null) {
-          quotas.put(at, quota);
-        }
-      }
-    }
-    return quotas;
-  }
-
-  static Totals amount(long bytes, long inodes) {
-    return new Totals(0, bytes, 0, inodes);
-  }
-
   /** Checks a new directory entry. The command itself rejects a taken name. */
   public void requireEntry(long parent, String name, Totals added) {
     List<Limit> limits = Limit.on(c, parent);
@@ -134,7 +97,7 @@ public final class Quotas {
   public void requireMove(long parent, long newParent, long moved, @Nullable EntryRow replaced) {
     List<Limit> limits = Limit.on(c, newParent);
     if (!limits.isEmpty()) {
-      Set<Long> left = above(c, parent).keySet();
+      Set<Long> left = QuotaTable.above(c, parent).keySet();
       Totals added = totals(moved);
       requireReplace(
           limits.stream().filter(limit -> !left.contains(limit.directory())).toList(),
@@ -147,7 +110,7 @@ public final class Quotas {
   private Totals totals(long inode) {
     return UsageLedger.charge(Inodes.existing(c, inode).attr(), c.fileMap(inode))
         .plus(UsageLedger.of(c, inode).totals())
-        .plus(amount(UsageLedger.pending(c, inode).totals().allocatedBytes(), 0));
+        .plus(QuotaTable.amount(UsageLedger.pending(c, inode).totals().allocatedBytes(), 0));
   }
 
   /** Checks an entry that may replace another. A replaced file that is open stays charged. */
@@ -165,12 +128,12 @@ public final class Quotas {
     Limit.require(
         c,
         limits.stream().map(limit -> limit.allowing(kept)).toList(),
-        limit -> added.apply(limit).plus(freed.negated()).plus(amount(kept, 0)));
+        limit -> added.apply(limit).plus(freed.negated()).plus(QuotaTable.amount(kept, 0)));
   }
 
-  /** Checks a new file without content. */
-  void requireEmptyFile(long directory) {
-    requireNewFile(directory, Set.of(), 0, null, null, () -> 0);
+  /** Checks a new file of a known size that replaces none, and the directories that it needs. */
+  public void requireAddedFile(long directory, int newDirectories, long bytes) {
+    requireNewFile(directory, Set.of(), newDirectories, null, null, () -> bytes);
   }
 
   /** Checks a file without a name, which has these bytes, when it is linked into a directory. */
@@ -206,7 +169,7 @@ public final class Quotas {
     requireReplace(
         limits.stream().map(limit -> limit.allowing(partBytes(limit.directory(), charge))).toList(),
         limit ->
-            amount(
+            QuotaTable.amount(
                 size - (counting.contains(limit.directory()) ? counted : 0), 1L + newDirectories),
         replaced);
   }
@@ -216,7 +179,7 @@ public final class Quotas {
     if (object.uploads() == 0) {
       return 0;
     }
-    boolean containsAll = above(c, object.uploads()).containsKey(quota);
+    boolean containsAll = QuotaTable.above(c, object.uploads()).containsKey(quota);
     return Upload.bytesBelow(c, containsAll ? object.uploads() : Upload.allTo(c, quota));
   }
 
@@ -237,7 +200,7 @@ public final class Quotas {
 
   /** Refuses a journal unless the quotas have space for the largest one. */
   void requireJournal(InodeRow file) {
-    Limit.require(c, limitsOn(file), _ -> amount(JournalFormat.MAX_BYTES, 0));
+    Limit.require(c, limitsOn(file), _ -> QuotaTable.amount(JournalFormat.MAX_BYTES, 0));
   }
 
   /** Whether a file can grow by this much without reaching a quota. */
@@ -256,7 +219,7 @@ public final class Quotas {
   public long growth(Attr file, List<Edit> edits, long size) {
     long bytes = -allocated(file.inode(), file.version(), size, file.size());
     for (Edit edit : edits) {
-      ExtentEdits.requireRange(edit.offset(), edit.length());
+      ExtentView.requireRange(edit.offset(), edit.length());
       long end = Math.min(size, edit.offset() + edit.length());
       bytes += edit.slot() == Edit.HOLE ? 0 : Math.max(0, end - edit.offset());
       bytes -= allocated(file.inode(), file.version(), edit.offset(), Math.min(end, file.size()));

@@ -76,7 +76,7 @@ final class ReceiveFence {
   /** Delays a scheduled snapshot while a receive runs below it. Delay and search are bounded. */
   private static void awaitCopyBelow(Changes c, long directory) {
     ReadMeter meter = c.reads().separate(Changes.ENTRY_BUDGET);
-    Subtree tree = c.subtree(directory, meter);
+    Subtree tree = Subtree.of(c, directory, meter);
     for (byte[] key : c.keys(Table.RECEIVES.key(), MAX_EXAMINED)) {
       long copy = Keys.number(key, 0);
       meter.count(1);

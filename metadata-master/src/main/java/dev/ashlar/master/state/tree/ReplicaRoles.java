@@ -94,6 +94,6 @@ public record ReplicaRoles(Changes c) {
   public static long order(Tables t, Target snapshot) {
     return snapshot.isOfVolume()
         ? Inodes.entry(t, snapshot.directory(), snapshot.name()).inode()
-        : SnapshotCommands.named(t, snapshot.directory(), snapshot.name()).id();
+        : Inodes.snapshot(t, snapshot.directory(), snapshot.name()).id();
   }
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.tree;
 
 import dev.ashlar.master.state.extent.ExtentTable;
+import dev.ashlar.master.state.table.ChunkUsers;
 import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Keys;
@@ -48,7 +49,7 @@ public final class Retention {
     if (snapshots == null) {
       snapshots = new TreeMap<>();
       for (SnapshotRow row : SnapshotRow.before(t, Long.MAX_VALUE, Integer.MAX_VALUE)) {
-        snapshots.put(row.id(), new Entry(row, t.subtree(row, row.directory())));
+        snapshots.put(row.id(), new Entry(row, Subtree.of(t, row, row.directory())));
       }
     }
     return snapshots;
@@ -88,7 +89,7 @@ public final class Retention {
    * the file in the newest snapshot that contains them.
    */
   public List<Long> users(long group, long chunk, int limit) {
-    Set<Long> users = new LinkedHashSet<>(t.filesOfChunk(group, chunk, limit));
+    Set<Long> users = new LinkedHashSet<>(new ChunkUsers(t).filesOfChunk(group, chunk, limit));
     boolean anyFrozen = users.size() < limit && Origin.any(t);
     if (anyFrozen || (users.size() < limit && SnapshotRow.head(t).count() > 0)) {
       Map<Long, List<Holder>> holders = new HashMap<>();

@@ -69,7 +69,7 @@ public record SafetyLimits(Tables t) {
         Stream.of(
                 new Limit(MAX_PER_TAKER_AND_DIRECTORY, "of yours in the directory", here.and(own)),
                 new Limit(MAX_PER_LIMITED_TAKER, "of yours", own.and(_ -> isLimited)),
-                new Limit(SafetySnapshots.MAX_PER_DIRECTORY, "in the directory", here),
+                new Limit(SnapshotRow.MAX_SAFETY_PER_DIRECTORY, "in the directory", here),
                 new Limit(
                     MAX_OF_LIMITED_TAKERS,
                     "of limited credentials",

@@ -86,7 +86,7 @@ public final class Schedules {
   private static byte[] key(Changes c, long directory, String volume) {
     Inodes.directory(c, directory);
     if (!volume.isEmpty()
-        && !(SnapshotNames.isValid(volume) && Quotas.isVolumeDirectory(c, directory))) {
+        && !(SnapshotNames.isValid(volume) && Inodes.isVolumeDirectory(c, directory))) {
       throw new Refusal(
           ErrorCode.INVALID,
           "A schedule is for a directory, or for a volume in " + VolumeFiles.DIRECTORY);

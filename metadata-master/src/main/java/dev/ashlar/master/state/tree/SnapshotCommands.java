@@ -1,17 +1,16 @@
 package dev.ashlar.master.state.tree;
 
 import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.posix.ClientLeases;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
+import dev.ashlar.master.state.table.HistorySweep;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.RowHistory;
 import dev.ashlar.master.state.table.SafetyDetails;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
@@ -21,7 +20,6 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.message.ErrorReply;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
@@ -30,8 +28,6 @@ import java.util.Objects;
 
 /** Creates and deletes directory snapshots. */
 public record SnapshotCommands(Changes c) {
-  /** Limited, because each version of a file slows down reads of its older versions. */
-  static final int MAX_PER_DIRECTORY = 1_024;
 
   /** Half of the slots, so that a free slot is found quickly and is not reused soon. */
   static final int MAX_SNAPSHOTS = 16_384;
@@ -39,77 +35,7 @@ public record SnapshotCommands(Changes c) {
   /** The value of RETAINED_FILES. */
   record RetainedRow(long bytes) {}
 
-  public Message apply(TreeCommand command) {
-    ProtectionCommands protections = new ProtectionCommands(c);
-    return switch (command) {
-      case TreeCommand.CreateSnapshot m -> create(m);
-      case TreeCommand.CreateLockedSnapshot m -> {
-        Message reply = create(m.snapshot());
-        if (reply instanceof TreeReply.SnapshotPage) {
-          protections.lock(new Target(m.directory(), m.snapshot().name()), m.termMs(), m.now());
-        }
-        yield reply;
-      }
-      case TreeCommand.CreateSafetySnapshot m -> new SafetySnapshots(c).create(m);
-      case TreeCommand.LockSnapshot m ->
-          done(() -> protections.lock(new Target(m.directory(), m.name()), m.termMs(), m.now()));
-      case TreeCommand.HoldSnapshot m ->
-          done(() -> protections.hold(new Target(m.directory(), m.name()), m.holder(), m.note()));
-      case TreeCommand.HoldSnapshotForSend m -> {
-        ClientLeases.require(c, m.clientLease(), c.owner().client());
-        yield done(
-            () -> protections.holdForSend(new Target(m.directory(), m.name()), m.clientLease()));
-      }
-      case TreeCommand.ReleaseSnapshot m ->
-          done(() -> protections.release(new Target(m.directory(), m.name()), m.holder()));
-      case TreeCommand.DeleteSnapshot m -> {
-        delete(named(c, m.directory(), m.name()));
-        yield new MasterReply.Done();
-      }
-      case TreeCommand.SetSchedule m -> done(() -> Schedules.set(c, m));
-      case TreeCommand.ConfigureSchedule m -> done(() -> Schedules.set(c, m));
-      case TreeCommand.SetQuota m -> new Quotas(c).set(m, false);
-      case TreeCommand.SetReplicatedQuota m -> new Quotas(c).set(m.quota(), true);
-      case TreeCommand.LiftReplicatedQuota m ->
-          done(() -> new Quotas(c).liftReplicated(m.directory()));
-      case TreeCommand.Overdraw m -> Overdrafts.set(c, m);
-      case TreeCommand.RestoreSchedule m -> FrozenSettings.restoreSchedule(c, m);
-      case TreeCommand.CreateSnapshotSet _ ->
-          throw new IllegalArgumentException("SnapshotSets applies this command");
-      case TreeCommand.PutSiteJob m -> done(() -> SiteJobTable.put(c, m.job()));
-      case TreeCommand.RemoveSiteJob m -> done(() -> SiteJobTable.remove(c, m.name()));
-      case TreeCommand.Demote m -> done(() -> new ReplicaRoles(c).demote(m));
-      case TreeCommand.Reinstate m -> done(() -> new ReplicaRoles(c).reinstate(m));
-    };
-  }
-
-  private static Message done(Runnable change) {
-    change.run();
-    return new MasterReply.Done();
-  }
-
-  /** Refuses until the first usage count after an upgrade has finished. */
-  public static void requireCounted(Tables t) {
-    if (UsageLedger.cursor(t) != UsageLedger.COUNTED) {
-      throw new Refusal(
-          ErrorCode.RETRY, "The masters are still counting the files after an upgrade");
-    }
-  }
-
-  static SnapshotRow named(Tables t, long directory, String name) {
-    SnapshotRow snapshot = SnapshotRow.byName(t, directory, name);
-    if (snapshot == null) {
-      throw new Refusal(
-          ErrorCode.NOT_FOUND,
-          Inodes.path(t, directory)
-              + " has no snapshot '"
-              + name
-              + "': see 'ashlar snapshot list'");
-    }
-    return snapshot;
-  }
-
-  private Message create(TreeCommand.CreateSnapshot m) {
+  Message create(TreeCommand.CreateSnapshot m) {
     check(m);
     SnapshotRow replaced = SnapshotRow.byId(c, m.replaces());
     if (m.replaces() == 0 || (replaced != null && SafetySnapshots.includes(c, replaced))) {
@@ -174,7 +100,7 @@ public record SnapshotCommands(Changes c) {
     if (!SnapshotNames.isValid(m.name())) {
       throw new Refusal(ErrorCode.INVALID, "The name of a snapshot " + SnapshotNames.RULE);
     }
-    requireCounted(c);
+    UsageLedger.requireCounted(c);
     if (SnapshotRow.byName(c, m.directory(), m.name()) != null) {
       throw new Refusal(
           ErrorCode.EXISTS,
@@ -184,11 +110,11 @@ public record SnapshotCommands(Changes c) {
 
   void requireRoom(long directory) {
     if (SafetySnapshots.hasOthers(c, MAX_SNAPSHOTS)
-        || SafetySnapshots.hasOthers(c, directory, MAX_PER_DIRECTORY)) {
+        || SafetySnapshots.hasOthers(c, directory, SnapshotRow.MAX_PER_DIRECTORY)) {
       throw new Refusal(
           ErrorCode.TOO_LARGE,
           "A directory can have "
-              + MAX_PER_DIRECTORY
+              + SnapshotRow.MAX_PER_DIRECTORY
               + " snapshots, and a cluster "
               + MAX_SNAPSHOTS
               + ": remove some first");
@@ -216,7 +142,7 @@ public record SnapshotCommands(Changes c) {
         Table.SNAPSHOT_HEAD.key(),
         new SnapshotRow.Head(head.count() - 1, head.lastSlot(), head.heldBytes()));
     ReceiveFence.deleted(c, row);
-    new SafetySnapshots(c).forget(row);
+    SafetySnapshots.forget(c, row);
     if (c.has(FeatureLevel.PRIVATE_SAFETY_SNAPSHOTS)) {
       c.delete(SafetyDetails.key(row.id()));
     }
@@ -246,7 +172,7 @@ public record SnapshotCommands(Changes c) {
                 c.fileMaps().put(Keys.number(key, 1), map);
               }
             });
-    if (!done || !RowHistory.sweep(c, m.id())) {
+    if (!done || !HistorySweep.run(c, m.id())) {
       c.cleanUpLater(m);
     }
   }

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.ReadMeter;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.RowChanges;
 import dev.ashlar.master.state.table.Subtree;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
@@ -48,7 +49,7 @@ public final class SnapshotFence {
         covered =
             covered
                 || c.budget() == 0
-                || mayContain(c.subtree(null, Keys.number(fence.key(), 0)), inode);
+                || mayContain(Subtree.of(c, null, Keys.number(fence.key(), 0)), inode);
         c.spendReads();
       }
     }
@@ -56,7 +57,7 @@ public final class SnapshotFence {
   }
 
   private static boolean isFromTheFuture(Changes c, Row fence) {
-    return fence.untilNs - c.cluster().timeNs() > Changes.MAX_SKEW_NS;
+    return fence.untilNs - c.cluster().timeNs() > RowChanges.MAX_SKEW_NS;
   }
 
   private static boolean mayContain(Subtree tree, long inode) {
@@ -77,7 +78,7 @@ public final class SnapshotFence {
 
   public static Obstacles obstacles(Tables t, long directory) {
     ReadMeter meter = t.reads().separate(Changes.ENTRY_BUDGET);
-    Subtree tree = t.subtree(directory, meter);
+    Subtree tree = Subtree.of(t, directory, meter);
     List<Journals.JournalRow> journals = new ArrayList<>();
     byte[] all = Table.OPEN_JOURNALS.key();
     List<byte[]> page = t.keys(all, PAGE);

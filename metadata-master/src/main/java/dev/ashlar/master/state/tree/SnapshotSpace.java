@@ -43,7 +43,7 @@ public final class SnapshotSpace {
 
   /** Refuses a lock on a snapshot of this directory. */
   public void requireWithinQuotas(long directory) {
-    Quotas.above(t, directory)
+    QuotaTable.above(t, directory)
         .forEach((top, quota) -> {
           long bytes = quota.maxBytes() == 0 ? 0 : bytesBelow(top);
           if (bytes > quota.maxBytes()) {
@@ -66,7 +66,7 @@ public final class SnapshotSpace {
       return;
     }
     Set<String> locked = new TreeSet<>(Set.of(name));
-    t.all(ProtectionRow.class, ProtectionCommands.siblings(target)).stream()
+    t.all(ProtectionRow.class, ProtectionRow.siblings(target)).stream()
         .filter(found -> found.row().lock() != null)
         .forEach(found -> locked.add(Target.of(found.key()).name()));
     Set<Long> files = new LinkedHashSet<>();
@@ -126,7 +126,7 @@ public final class SnapshotSpace {
 
   private boolean isBelow(SnapshotRow snapshot, long top) {
     return quotasByDirectory
-        .computeIfAbsent(snapshot.directory(), at -> Quotas.above(t, at).keySet())
+        .computeIfAbsent(snapshot.directory(), at -> QuotaTable.above(t, at).keySet())
         .contains(top);
   }
 

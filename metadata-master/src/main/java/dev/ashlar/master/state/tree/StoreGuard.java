@@ -65,14 +65,14 @@ public final class StoreGuard {
 
   private void requireNameable(long parent, String name, long newParent, String newName) {
     EntryRow moved =
-        Quotas.isVolumeDirectory(c, newParent) ? Inodes.entryIfValid(c, parent, name) : null;
+        Inodes.isVolumeDirectory(c, newParent) ? Inodes.entryIfValid(c, parent, name) : null;
     if (moved != null) {
       requireNameable(moved.inode(), newParent, newName);
     }
   }
 
   private void requireNameable(long inode, long parent, String name) {
-    if (Quotas.isVolumeDirectory(c, parent)) {
+    if (Inodes.isVolumeDirectory(c, parent)) {
       requireSettled(inode, parent, name);
       requireSameStore(inode, parent, name);
     }
@@ -146,7 +146,7 @@ public final class StoreGuard {
         applies() && names.isReserved(parent, name) ? names.lockedSnapshot(parent, name) : null;
     if (snapshot != null
         && (c.entry(parent, name) != null || !names.isOutsideLockedStores(parent, name))) {
-      throw ProtectionGuard.locked(
+      throw ProtectionRow.locked(
           c,
           snapshot,
           Objects.requireNonNull(ProtectionRow.of(c, snapshot).lock()),

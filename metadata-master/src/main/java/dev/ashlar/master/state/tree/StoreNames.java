@@ -43,7 +43,7 @@ public record StoreNames(Tables t) {
   public boolean isReserved(long parent, String name) {
     return VolumeFiles.isReserved(name)
         && t.level() >= OldLevel.VOLUME_STORES
-        && Quotas.isVolumeDirectory(t, parent);
+        && Inodes.isVolumeDirectory(t, parent);
   }
 
   /** Whether a file has a reserved name; also true if it has too many other names to tell. */
@@ -93,7 +93,7 @@ public record StoreNames(Tables t) {
 
   private Stream<Target> lockedSnapshots(long directory, String reserved) {
     return t
-        .all(ProtectionRow.class, ProtectionCommands.siblings(new Target(directory, reserved)))
+        .all(ProtectionRow.class, ProtectionRow.siblings(new Target(directory, reserved)))
         .stream()
         .filter(found -> found.row().lock() != null)
         .map(found -> Target.of(found.key()));

@@ -6,21 +6,21 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks a client's command against snapshots, quotas and the depth of the tree before it is
- * applied. Commits are checked file by file instead, where they are applied.
+ * Refuses a command on names for which its tree has no room. A tree has room if no quota above the
+ * name would be exceeded, and no directory would lie deeper than {@link Inodes#MAX_DEPTH}.
+ *
+ * <p>The declaration of each command names its check, which runs before the command and may refuse
+ * it. A check passes if a name is missing or taken, because the command then fails with a better
+ * reason. Commits are not checked here, but file by file where they are applied.
  */
 public final class TreeGuard {
   private static final Totals ONE_INODE = new Totals(0, 0, 0, 1);
@@ -29,120 +29,103 @@ public final class TreeGuard {
   private final Quotas quotas;
   private final LinkedFiles links;
 
-  public TreeGuard(Changes c) {
+  private TreeGuard(Changes c) {
     this.c = c;
     quotas = new Quotas(c);
     links = new LinkedFiles(c);
   }
 
-  /**
-   * Refuses to change an inode in a snapshot, which the command would otherwise report as missing.
-   */
-  public static void requireLive(long inode) {
-    if (SnapshotIds.isFrozen(inode)) {
-      throw new Refusal(
-          ErrorCode.PERMISSION,
-          ErrorReason.READ_ONLY_SNAPSHOT,
-          "",
-          ErrorReply.READ_ONLY_SNAPSHOT
-              + ": copy the files out of it, or use 'ashlar snapshot restore'");
-    }
-  }
-
-  /** Refuses a change under {@code .snapshots}, which would otherwise look like a missing name. */
-  public static void requireLive(Changes c, long directory, String missingName) {
-    if (missingName.equals(SnapshotIds.DIRECTORY) && SnapshotRow.anyOf(c, directory)) {
-      requireLive(SnapshotIds.of(SnapshotIds.LIST_SLOT, directory));
-    }
-  }
-
-  /** Runs the checks of a command, once the usage ledger knows the quotas and the depths. */
-  public void check(Consumer<TreeGuard> checks) {
+  /** Runs a check. It is skipped until the usage ledger, which it reads, has begun to count. */
+  public static void run(Changes c, Consumer<TreeGuard> check) {
     if (UsageLedger.cursor(c) != 0) {
-      checks.accept(this);
+      check.accept(new TreeGuard(c));
     }
   }
 
-  public void checkMkdir(Command.Mkdir m) {
-    requireDepth(m.parent(), 1);
-    checkNewEntry(m.parent(), m.name());
+  public void requireRoomForDirectory(long parent, String name) {
+    Inodes.requireDepthBelow(c, parent, 1);
+    requireRoomForInode(parent, name);
   }
 
-  public void checkRenameWithWhiteout(Command.Rename m) {
-    checkRename(m);
-    quotas.requireEmptyFile(m.parent()); // the whiteout
-  }
-
-  public void checkNewEntry(long parent, String name) {
+  /** A new inode counts as one file. The old versions of a bucket have no room for any. */
+  public void requireRoomForInode(long parent, String name) {
     new ArchiveGuard(c).requireChangeable(parent, name);
     quotas.requireEntry(parent, name, ONE_INODE);
   }
 
-  public void checkLink(Command.HardLink m) {
-    InodeRow file = c.inode(m.inode());
+  /** The first name of a file brings its data under the quotas. A further name may move it. */
+  public void requireRoomForLink(Command.HardLink link) {
+    InodeRow file = c.inode(link.inode());
     if (file == null
         || file.attr().isDirectory()
-        || Inodes.entryIfValid(c, m.parent(), m.name()) != null) {
+        || Inodes.entryIfValid(c, link.parent(), link.name()) != null) {
       return;
     }
     if (file.attr().links() == 0) {
-      long bytes = UsageLedger.charge(file.attr(), c.fileMap(m.inode())).allocatedBytes();
-      quotas.requireFirstName(m.parent(), file, bytes);
+      long bytes = UsageLedger.charge(file.attr(), c.fileMap(link.inode())).allocatedBytes();
+      quotas.requireFirstName(link.parent(), file, bytes);
     } else {
-      links.requireLink(file, m.parent());
+      links.requireLink(file, link.parent());
     }
   }
 
-  public void checkUnlink(long parent, String name) {
+  /** A file that loses the name under which it counts needs room under its next name. */
+  public void requireRoomAfterUnlink(long parent, String name) {
     links.requireUnlink(parent, name);
   }
 
-  public void checkRename(Command.Rename m) {
-    if (!m.exchange() && !m.noReplace()) {
-      checkUnlink(m.newParent(), m.newName());
+  /** A rename may unlink its target, and moves one inode, or two in an exchange. */
+  public void requireRoomForRename(Command.Rename rename) {
+    if (!rename.exchange() && !rename.noReplace()) {
+      requireRoomAfterUnlink(rename.newParent(), rename.newName());
     }
-    EntryRow source =
-        m.parent() == m.newParent() ? null : Inodes.entryIfValid(c, m.parent(), m.name());
-    if (source != null) {
-      EntryRow target = Inodes.entryIfValid(c, m.newParent(), m.newName());
-      checkMove(m.parent(), m.newParent(), source, target);
-      if (m.exchange() && target != null) {
-        checkMove(m.newParent(), m.parent(), target, source);
-      }
+    if (rename.parent() == rename.newParent()) {
+      return; // the quotas and the depth stay the same
+    }
+    EntryRow source = Inodes.entryIfValid(c, rename.parent(), rename.name());
+    if (source == null) {
+      return;
+    }
+    EntryRow target = Inodes.entryIfValid(c, rename.newParent(), rename.newName());
+    requireRoomForMove(source, rename.parent(), rename.newParent(), target);
+    if (rename.exchange() && target != null) {
+      requireRoomForMove(target, rename.newParent(), rename.parent(), source);
     }
   }
 
-  private void checkMove(long parent, long newParent, EntryRow moved, @Nullable EntryRow replaced) {
+  /** The whiteout is a new, empty file under the old name. */
+  public void requireRoomForWhiteout(Command.Rename rename) {
+    requireRoomForRename(rename);
+    quotas.requireAddedFile(rename.parent(), /* newDirectories= */ 0, /* bytes= */ 0);
+  }
+
+  private void requireRoomForMove(EntryRow moved, long from, long to, @Nullable EntryRow replaced) {
     if (moved.type() == FileType.DIRECTORY) {
-      int pending = UsageLedger.pending(c, moved.inode()).height() - 1;
-      requireDepth(newParent, 1 + Math.max(pending, UsageLedger.of(c, moved.inode()).height()));
+      Inodes.requireDepthBelow(c, to, 1 + levelsBelow(moved.inode()));
     }
     // A file with several names counts under only one of them.
-    long countedIn = links.apply() ? Inodes.existing(c, moved.inode()).parent() : parent;
-    quotas.requireMove(countedIn, newParent, moved.inode(), replaced);
+    long countedIn = links.apply() ? Inodes.existing(c, moved.inode()).parent() : from;
+    quotas.requireMove(countedIn, to, moved.inode(), replaced);
   }
 
-  /** Limits the depth, because every change updates the totals of all directories above it. */
-  public void requireDepth(long parent, int added) {
-    int levels = added;
-    for (InodeRow at = c.inode(parent); at != null && at.parent() != 0; at = c.inode(at.parent())) {
-      c.reads().count(1);
-      if (++levels > Inodes.MAX_DEPTH) {
-        throw new Refusal(
-            ErrorCode.TOO_LARGE,
-            "Directories can be nested " + Inodes.MAX_DEPTH + " levels deep at most");
-      }
-    }
+  /** Includes removed directories that unnamed files are still charged to. */
+  private int levelsBelow(long directory) {
+    int pendingLevels = UsageLedger.pending(c, directory).height() - 1; // files count as a level
+    return Math.max(pendingLevels, UsageLedger.of(c, directory).height());
   }
 
-  /** Refuses a journal near a quota or during a snapshot. The writer then commits instead. */
-  public void checkOpenJournal(long inode) {
+  /**
+   * Writes to a journal are acknowledged without the masters, so the quotas need room for a full
+   * one, and no snapshot may be waiting. After a refusal, the writer commits instead.
+   */
+  public void requireRoomForJournal(long inode) {
     InodeRow file = c.inode(inode);
-    if (file != null) {
-      quotas.requireJournal(file);
-      if (SnapshotFence.covers(c, inode)) {
-        throw new Refusal(ErrorCode.CONFLICT, "inode " + inode + ": a snapshot is being taken");
-      }
+    if (file == null) {
+      return;
+    }
+    quotas.requireJournal(file);
+    if (SnapshotFence.covers(c, inode)) {
+      throw new Refusal(ErrorCode.CONFLICT, "inode " + inode + ": a snapshot is being taken");
     }
   }
 }

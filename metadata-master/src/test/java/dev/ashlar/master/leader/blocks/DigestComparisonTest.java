@@ -18,7 +18,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
@@ -112,7 +112,8 @@ final class DigestComparisonTest {
     var digests =
         new MasterRequest.BlockDigests("s", DISK, List.of(new GroupDigest(GROUP, blocks, digest)));
     try (ReadTxn txn = store.read()) {
-      return comparison.groupsToList(new Tables(counting(txn)), digests, generation, nowNs);
+      return comparison.groupsToList(
+          SnapshotView.tables(counting(txn)), digests, generation, nowNs);
     }
   }
 

@@ -9,7 +9,7 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.Tokens;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
@@ -83,7 +83,7 @@ final class TokenIssuerTest {
     }
     TokenIssuer issuer = new TokenIssuer(Duration.ofHours(1), Duration.ofDays(1), () -> wallMs);
     try (ReadTxn txn = store.read()) {
-      issuer.update(Topology.load(new Tables(txn)), 0);
+      issuer.update(Topology.load(SnapshotView.tables(txn)), 0);
     }
     return issuer;
   }

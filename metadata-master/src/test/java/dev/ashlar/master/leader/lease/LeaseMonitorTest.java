@@ -12,7 +12,7 @@ import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.PosixLogCommand;
 import dev.ashlar.master.state.SessionQueries;
-import dev.ashlar.master.state.posix.Delegations;
+import dev.ashlar.master.state.posix.DelegationTable;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
@@ -202,6 +202,6 @@ final class LeaseMonitorTest {
   }
 
   private boolean isAnythingDelegated() {
-    return metadata.read(Delegations::any);
+    return metadata.read(DelegationTable::any);
   }
 }

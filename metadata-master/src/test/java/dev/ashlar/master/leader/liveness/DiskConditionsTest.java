@@ -13,7 +13,7 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.server.FakeServer;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
@@ -45,7 +45,7 @@ final class DiskConditionsTest {
 
   private Topology topology() {
     try (ReadTxn txn = store.read()) {
-      return Topology.load(new Tables(txn));
+      return Topology.load(SnapshotView.tables(txn));
     }
   }
 

@@ -15,7 +15,7 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.ServerRow;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
@@ -47,7 +47,7 @@ final class LivenessTrackerTest {
 
   private Topology topology() {
     try (ReadTxn txn = store.read()) {
-      return Topology.load(new Tables(txn));
+      return Topology.load(SnapshotView.tables(txn));
     }
   }
 

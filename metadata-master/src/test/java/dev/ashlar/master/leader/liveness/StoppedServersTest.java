@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
-import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.AshlarException;
@@ -34,7 +34,7 @@ final class StoppedServersTest {
       for (String name : names) {
         new MetadataState().apply(txn, new LogCommand.RegisterServer(name, name + ":1", "", 0), 1);
       }
-      return Topology.load(new Tables(txn));
+      return Topology.load(SnapshotView.tables(txn));
     }
   }
 

@@ -1,0 +1,99 @@
+package dev.ashlar.master.state.content;
+
+import dev.ashlar.master.state.object.Drafts;
+import dev.ashlar.master.state.object.FileVersion;
+import dev.ashlar.master.state.object.VersionChain;
+import dev.ashlar.master.state.object.VersionedKey;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Origin;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Rows.LeaseRow;
+import dev.ashlar.master.state.tree.ProtectionGuard;
+import dev.ashlar.master.state.tree.StoreGuard;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.Attr;
+import java.util.HashMap;
+import java.util.Map;
+
+/** Decides whether a file may get a writer. */
+public record WriteAdmission(Changes c) {
+  /** The most hard links of a file that are searched for a name in a bucket. */
+  private static final int MAX_LINKS = 64;
+
+  void requireFree(long inode) {
+    ProtectionGuard.requireUnlocked(c, inode);
+    requireWritable(inode);
+    LeaseRow held = c.lease(inode);
+    if (held != null) {
+      throw new Refusal(
+          ErrorCode.LEASE_LOST,
+          Inodes.path(c, inode)
+              + ": is open for writing by client "
+              + Long.toHexString(held.client())
+              + " (epoch "
+              + held.epoch()
+              + ")");
+    }
+    new LeaseTable(c).requireIdle(inode);
+    if (Journals.openOf(c, inode) != null) {
+      throw new Refusal(
+          ErrorCode.RETRY,
+          Inodes.path(c, inode)
+              + ": the journal of its previous writer is being recovered; see 'ashlar journal list'");
+    }
+  }
+
+  /**
+   * Refuses a frozen file, a file of a store that the sender may not change, and a version of an
+   * object.
+   */
+  public void requireWritable(long inode) {
+    if (Origin.isFrozen(c, inode)) {
+      throw new Refusal(
+          ErrorCode.PERMISSION,
+          Inodes.path(c, inode) + ": is a snapshot of a volume and cannot be written: copy it");
+    }
+    new StoreGuard(c).requireWritable(inode);
+    admitWriter(inode);
+  }
+
+  /** Refuses to write to a version in place. Makes a new file in a versioned bucket a draft. */
+  void admitWriter(long inode) {
+    InodeRow file = c.level() < FeatureLevel.VERSIONED_FILE_COMMANDS ? null : c.inode(inode);
+    if (file == null || file.parent() == 0 || new Drafts(c).isDraft(inode)) {
+      return;
+    }
+    admitWriter(file.attr(), file.parent(), file.name());
+    if (file.attr().links() > 1) {
+      Map<Long, Boolean> covered = new HashMap<>();
+      for (byte[] link : c.keys(Table.LINKS.key(inode), MAX_LINKS)) {
+        long directory = Keys.number(link, 1);
+        c.reads().requireWithinLimit();
+        if (covered.computeIfAbsent(directory, d -> VersionedKey.covers(c, d))) {
+          admitWriter(file.attr(), directory, Keys.name(link, 2));
+        }
+      }
+    }
+  }
+
+  private void admitWriter(Attr file, long directory, String name) {
+    VersionedKey key = VersionedKey.find(c, directory, name);
+    if (key == null) {
+      return;
+    }
+    key.requireRecoverable(c.entry(directory, name));
+    key.requireValid();
+    VersionChain.Entry current = key.current();
+    if (current != null && !new Drafts(c).isNew(file) && !key.isDisposable(current)) {
+      throw key.refusal(
+          "a write in place would destroy its present version: replace the file instead, as 'ashlar put' and 'mv' do");
+    }
+    var _ = FileVersion.of(key); // fails now if the version could not be stored later
+    new Drafts(c).mark(file.inode());
+  }
+}
