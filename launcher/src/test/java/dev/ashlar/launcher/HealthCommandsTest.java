@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.chunkserver.server.ChunkServer;
 import dev.ashlar.chunkserver.server.ChunkServerConfig;
 import dev.ashlar.cli.Terminal;
-import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.testing.Ports;

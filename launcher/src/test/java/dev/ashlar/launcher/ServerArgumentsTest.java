@@ -19,7 +19,7 @@ import dev.ashlar.launcher.local.LocalHttp;
 import dev.ashlar.launcher.local.LocalServers;
 import dev.ashlar.launcher.local.ServerSettings;
 import dev.ashlar.launcher.local.UpCommand;
-import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.config.MasterConfig;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -2,8 +2,8 @@ package dev.ashlar.host.server;
 
 import dev.ashlar.host.notify.RunningNotifier;
 import dev.ashlar.maintenance.Worker;
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.raft.FatalHandler;
-import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import java.io.IOException;

@@ -17,7 +17,7 @@ import dev.ashlar.host.setup.machine.Host;
 import dev.ashlar.host.setup.machine.Plan;
 import dev.ashlar.host.setup.membership.Cluster;
 import dev.ashlar.host.setup.membership.Quorum;
-import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.security.IdentityRole;

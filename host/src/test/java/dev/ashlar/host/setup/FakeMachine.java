@@ -24,7 +24,7 @@ import dev.ashlar.host.setup.machine.Machine;
 import dev.ashlar.host.setup.machine.Masters;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.linux.Programs;
-import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.protocol.security.PemFiles;

@@ -5,7 +5,7 @@ import dev.ashlar.cli.gateway.GatewayMonitor;
 import dev.ashlar.cli.gateway.RequestCounts;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.http.HttpServer;
-import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.monitor.cluster.ClusterReader;
 import dev.ashlar.monitor.console.Console;

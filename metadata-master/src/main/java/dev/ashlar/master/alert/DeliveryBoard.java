@@ -1,8 +1,8 @@
 package dev.ashlar.master.alert;
 
 import dev.ashlar.master.health.Problem;
-import dev.ashlar.master.state.AlertTables;
-import dev.ashlar.master.state.AlertTables.TargetRow;
+import dev.ashlar.master.state.cluster.AlertTables;
+import dev.ashlar.master.state.cluster.AlertTables.TargetRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SafeText;

@@ -1,7 +1,7 @@
 package dev.ashlar.master.archive;
 
-import dev.ashlar.master.state.HistoryTable;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.cluster.HistoryTable;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.archive.ArchiveCatalog;

@@ -2,8 +2,8 @@ package dev.ashlar.master.archive;
 
 import dev.ashlar.master.raft.log.Entry;
 import dev.ashlar.master.state.LockReplay;
-import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.RoutineCommands;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.log.RoutineCommands;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.codec.DecodeException;
 import dev.ashlar.protocol.codec.RecordCodec;

@@ -2,7 +2,7 @@ package dev.ashlar.master.backup;
 
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
-import dev.ashlar.master.state.HistoryTable;
+import dev.ashlar.master.state.cluster.HistoryTable;
 import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;

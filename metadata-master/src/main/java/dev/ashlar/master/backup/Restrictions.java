@@ -1,9 +1,9 @@
 package dev.ashlar.master.backup;
 
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.AccessCommand;
-import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.access.RevocationTable;
+import dev.ashlar.master.state.log.AccessCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.object.AccessKeyTable;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;

@@ -2,7 +2,7 @@ package dev.ashlar.master.backup;
 
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.access.RevocationTable;
-import dev.ashlar.master.state.object.BucketTable;
+import dev.ashlar.master.state.bucket.BucketTable;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;

@@ -1,7 +1,7 @@
 package dev.ashlar.master.disks;
 
-import dev.ashlar.master.state.DiskRecordCommand;
-import dev.ashlar.master.state.LogCommand.DiskBlock;
+import dev.ashlar.master.state.log.DiskRecordCommand;
+import dev.ashlar.master.state.log.LogCommand.DiskBlock;
 import dev.ashlar.protocol.internal.bounded.BoundedMap;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,7 +1,7 @@
 package dev.ashlar.master.disks;
 
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.DiskLedgerRow;
 import dev.ashlar.master.state.table.DiskLedgerRow.KnownDrive;
 import dev.ashlar.master.state.table.Keys;

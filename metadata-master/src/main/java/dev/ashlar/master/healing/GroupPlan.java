@@ -2,7 +2,7 @@ package dev.ashlar.master.healing;
 
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Placement;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.ReplacementState;
 import dev.ashlar.master.state.table.Rows.GroupRow;

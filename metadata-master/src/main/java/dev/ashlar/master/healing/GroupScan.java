@@ -2,11 +2,11 @@ package dev.ashlar.master.healing;
 
 import dev.ashlar.master.healing.GroupHealth.Signature;
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
+import dev.ashlar.master.state.snapshot.Retention;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.Retention;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;

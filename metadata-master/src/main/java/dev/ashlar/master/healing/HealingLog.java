@@ -3,7 +3,7 @@ package dev.ashlar.master.healing;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.protocol.Plural;
 import java.util.HashSet;
 import java.util.List;

@@ -6,7 +6,7 @@ import dev.ashlar.master.placement.MovePlanner;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
 import dev.ashlar.master.state.table.LossRow;

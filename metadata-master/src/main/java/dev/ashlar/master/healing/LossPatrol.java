@@ -1,7 +1,7 @@
 package dev.ashlar.master.healing;
 
 import dev.ashlar.master.placement.ClusterView;
-import dev.ashlar.master.state.LogCommand.DiskBlock;
+import dev.ashlar.master.state.log.LogCommand.DiskBlock;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
 import dev.ashlar.master.state.table.Keys;

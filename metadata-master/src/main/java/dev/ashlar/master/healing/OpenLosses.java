@@ -1,9 +1,9 @@
 package dev.ashlar.master.healing;
 
+import dev.ashlar.master.state.snapshot.Retention;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.Retention;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;

@@ -1,6 +1,6 @@
 package dev.ashlar.master.healing;
 
-import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.lease.Journals;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;

@@ -2,7 +2,7 @@ package dev.ashlar.master.healing;
 
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.placement.ClusterView;
-import dev.ashlar.master.state.Tokens;
+import dev.ashlar.master.state.cluster.Tokens;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
 import dev.ashlar.master.state.table.LossRow;

@@ -1,9 +1,9 @@
 package dev.ashlar.master.healing;
 
-import dev.ashlar.master.state.AcknowledgedTrees;
+import dev.ashlar.master.state.cluster.AcknowledgedTrees;
+import dev.ashlar.master.state.snapshot.Retention;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.protocol.BlockLayout;
 import java.util.EnumMap;
 import java.util.HashSet;

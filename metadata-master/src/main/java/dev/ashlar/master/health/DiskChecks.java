@@ -5,7 +5,7 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Slowness;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.Lifecycle.DiskMode;
+import dev.ashlar.master.state.table.Lifecycle.DiskMode;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.internal.disk.DiskCondition;
 import dev.ashlar.protocol.internal.health.HealthCode;

@@ -2,8 +2,8 @@ package dev.ashlar.master.health;
 
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.content.Journals;
-import dev.ashlar.master.state.content.Journals.JournalRow;
+import dev.ashlar.master.state.lease.Journals;
+import dev.ashlar.master.state.lease.Journals.JournalRow;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;

@@ -1,10 +1,10 @@
 package dev.ashlar.master.health;
 
+import dev.ashlar.master.state.protection.ReplicaStates;
+import dev.ashlar.master.state.snapshot.Schedules;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.ReplicaStates;
-import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.health.HealthCode;

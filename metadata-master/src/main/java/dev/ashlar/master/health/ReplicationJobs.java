@@ -1,8 +1,8 @@
 package dev.ashlar.master.health;
 
+import dev.ashlar.master.state.protection.ReplicaStates;
+import dev.ashlar.master.state.protection.SiteJobTable;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.ReplicaStates;
-import dev.ashlar.master.state.tree.SiteJobTable;
 import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.text.ShellWords;

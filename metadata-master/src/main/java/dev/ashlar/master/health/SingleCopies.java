@@ -1,14 +1,14 @@
 package dev.ashlar.master.health;
 
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.AcknowledgedTrees;
+import dev.ashlar.master.state.cluster.AcknowledgedTrees;
+import dev.ashlar.master.state.snapshot.Retention;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.text.ShellWords;

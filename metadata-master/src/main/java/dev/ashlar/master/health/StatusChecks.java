@@ -5,7 +5,7 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.Lifecycle;
+import dev.ashlar.master.state.table.Lifecycle;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.health.HealthCode;

@@ -1,12 +1,12 @@
 package dev.ashlar.master.health;
 
-import dev.ashlar.master.state.AlertTables;
+import dev.ashlar.master.state.cluster.AlertTables;
+import dev.ashlar.master.state.protection.ReplicaStates;
+import dev.ashlar.master.state.protection.SiteJobTable;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.ReplicaStates;
-import dev.ashlar.master.state.tree.SiteJobTable;
 import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.internal.health.Acknowledgement;

@@ -1,6 +1,6 @@
 package dev.ashlar.master.history;
 
-import dev.ashlar.master.state.LogCommand.AppendTimeSeries;
+import dev.ashlar.master.state.log.LogCommand.AppendTimeSeries;
 import dev.ashlar.protocol.internal.capacity.HistoryPeriod;
 import dev.ashlar.protocol.internal.capacity.HistoryPoint;
 import java.time.Duration;

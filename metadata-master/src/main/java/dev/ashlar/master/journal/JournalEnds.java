@@ -3,7 +3,7 @@ package dev.ashlar.master.journal;
 import dev.ashlar.master.journal.DiskCalls.Answer;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
-import dev.ashlar.master.state.content.Journals.JournalRow;
+import dev.ashlar.master.state.lease.Journals.JournalRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.DiskName;

@@ -2,12 +2,12 @@ package dev.ashlar.master.journal;
 
 import dev.ashlar.master.state.Declarations;
 import dev.ashlar.master.state.Footprint.JournalWait;
-import dev.ashlar.master.state.content.Journals;
-import dev.ashlar.master.state.content.Journals.JournalRow;
+import dev.ashlar.master.state.lease.Journals;
+import dev.ashlar.master.state.lease.Journals.JournalRow;
+import dev.ashlar.master.state.snapshot.SnapshotFence;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.SnapshotFence;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;

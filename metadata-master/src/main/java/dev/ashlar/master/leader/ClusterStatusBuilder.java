@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.healing.HealingPlanner.Totals;
 import dev.ashlar.master.leader.blocks.HealingService;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
@@ -7,9 +8,8 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.Replicator;
-import dev.ashlar.master.server.MasterConfig;
-import dev.ashlar.master.state.Roster;
-import dev.ashlar.master.state.Roster.MasterRow;
+import dev.ashlar.master.state.cluster.Roster;
+import dev.ashlar.master.state.cluster.Roster.MasterRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;

@@ -1,7 +1,7 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.AccessCommand;
+import dev.ashlar.master.state.log.AccessCommand;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.internal.text.ShellWords;

@@ -28,7 +28,7 @@ import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.SpaceHolders;
 import dev.ashlar.master.query.SpaceQueries;
-import dev.ashlar.master.state.AlertTables;
+import dev.ashlar.master.state.cluster.AlertTables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.health.Acknowledgement;

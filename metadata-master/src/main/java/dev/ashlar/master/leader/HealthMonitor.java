@@ -1,13 +1,13 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.alert.AcknowledgementExpiry;
+import dev.ashlar.master.config.Timing;
 import dev.ashlar.master.health.ClusterEventLog;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
-import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.AlertCommand;
+import dev.ashlar.master.state.log.AlertCommand;
 import dev.ashlar.protocol.internal.health.Acknowledgement;
 import dev.ashlar.protocol.message.ClusterStatus;
 import java.time.Duration;

@@ -1,16 +1,16 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterIdentity;
+import dev.ashlar.master.config.MasterIdentity.Founder;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.NominalCapacity;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.server.MasterConfig;
-import dev.ashlar.master.server.MasterIdentity;
-import dev.ashlar.master.server.MasterIdentity.Founder;
-import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.Roster;
+import dev.ashlar.master.state.cluster.Roster;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.AshlarException;

@@ -5,7 +5,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.tree.Schedules;
+import dev.ashlar.master.state.snapshot.Schedules;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;

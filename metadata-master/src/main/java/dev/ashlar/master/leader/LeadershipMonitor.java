@@ -1,11 +1,11 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.backup.ScratchStores;
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterIdentity;
 import dev.ashlar.master.leader.content.Migrator;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.raft.Replicator;
-import dev.ashlar.master.server.MasterConfig;
-import dev.ashlar.master.server.MasterIdentity;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;

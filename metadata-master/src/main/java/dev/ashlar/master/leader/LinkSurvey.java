@@ -1,10 +1,10 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.Replicator;
-import dev.ashlar.master.server.MasterConfig;
-import dev.ashlar.master.state.Roster;
+import dev.ashlar.master.state.cluster.Roster;
 import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.MasterReply;

@@ -1,10 +1,10 @@
 package dev.ashlar.master.leader;
 
-import dev.ashlar.master.leader.liveness.Timing;
+import dev.ashlar.master.config.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.object.BucketTable;
-import dev.ashlar.master.state.object.ObjectWrite;
+import dev.ashlar.master.state.bucket.BucketTable;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.protection.ReplicaStates;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -14,7 +14,7 @@ import dev.ashlar.master.state.table.MaxLock;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables.Found;
-import dev.ashlar.master.state.tree.ReplicaStates;
+import dev.ashlar.master.state.version.ObjectWrite;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;

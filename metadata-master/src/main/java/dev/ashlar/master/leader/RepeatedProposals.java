@@ -1,7 +1,7 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import java.util.HashMap;
 import java.util.Map;
 

@@ -2,7 +2,7 @@ package dev.ashlar.master.leader;
 
 import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.DiskSite;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;

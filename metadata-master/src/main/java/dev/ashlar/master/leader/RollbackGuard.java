@@ -2,12 +2,12 @@ package dev.ashlar.master.leader;
 
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.HistoryCommand;
-import dev.ashlar.master.state.HistoryTable;
-import dev.ashlar.master.state.HistoryTable.RecoveryRow;
-import dev.ashlar.master.state.HistoryTable.Stamp;
-import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.SessionQueries;
+import dev.ashlar.master.query.SessionQueries;
+import dev.ashlar.master.state.cluster.HistoryTable;
+import dev.ashlar.master.state.cluster.HistoryTable.RecoveryRow;
+import dev.ashlar.master.state.cluster.HistoryTable.Stamp;
+import dev.ashlar.master.state.log.HistoryCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;

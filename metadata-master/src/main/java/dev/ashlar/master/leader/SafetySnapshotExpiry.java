@@ -1,13 +1,13 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.ContentLogCommand;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.snapshot.SafetyLimits;
+import dev.ashlar.master.state.snapshot.SafetySnapshots;
+import dev.ashlar.master.state.snapshot.SnapshotCommands;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.SafetyLimits;
-import dev.ashlar.master.state.tree.SafetySnapshots;
-import dev.ashlar.master.state.tree.SnapshotCommands;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;

@@ -2,7 +2,7 @@ package dev.ashlar.master.lifecycle;
 
 import dev.ashlar.master.healing.Movement;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.Lifecycle;
+import dev.ashlar.master.state.table.Lifecycle;
 import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.ClusterStatus;

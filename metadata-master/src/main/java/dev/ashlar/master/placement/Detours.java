@@ -1,6 +1,6 @@
 package dev.ashlar.master.placement;
 
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NarrowPolicy;

@@ -1,6 +1,6 @@
 package dev.ashlar.master.placement;
 
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.ReplacementState;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import java.util.ArrayList;

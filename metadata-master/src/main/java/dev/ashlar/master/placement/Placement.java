@@ -1,7 +1,7 @@
 package dev.ashlar.master.placement;
 
 import dev.ashlar.master.placement.ClusterView.DiskView;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;

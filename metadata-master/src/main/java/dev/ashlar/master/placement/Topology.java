@@ -1,9 +1,9 @@
 package dev.ashlar.master.placement;
 
-import dev.ashlar.master.state.Lifecycle;
 import dev.ashlar.master.state.table.Counts;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Lifecycle;
 import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.ReplacementState;

@@ -1,7 +1,7 @@
 package dev.ashlar.master.previous;
 
-import dev.ashlar.master.state.AccessCommand;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.AccessCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.codec.Tag;

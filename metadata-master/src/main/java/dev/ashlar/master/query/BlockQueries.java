@@ -2,12 +2,12 @@ package dev.ashlar.master.query;
 
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.GroupDigests;
-import dev.ashlar.master.state.LogCommand.DeletionKey;
-import dev.ashlar.master.state.LogCommand.DiskBlock;
-import dev.ashlar.master.state.QueryLimits;
+import dev.ashlar.master.state.cluster.GroupDigests;
+import dev.ashlar.master.state.log.LogCommand.DeletionKey;
+import dev.ashlar.master.state.log.LogCommand.DiskBlock;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.QueryLimits;
 import dev.ashlar.master.state.table.Rows;
 import dev.ashlar.master.state.table.Rows.DeletionRow;
 import dev.ashlar.master.state.table.Tables;

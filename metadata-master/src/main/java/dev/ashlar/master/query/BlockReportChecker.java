@@ -4,7 +4,7 @@ import dev.ashlar.master.healing.ChunkHealth;
 import dev.ashlar.master.healing.GroupHealth;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.query.BlockQueries.ReportDiff;
-import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.lease.Journals;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
 import dev.ashlar.master.state.table.LossRow;

@@ -4,7 +4,7 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.SpaceReserve;
-import dev.ashlar.master.state.Tokens;
+import dev.ashlar.master.state.cluster.Tokens;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Policies;

@@ -1,9 +1,9 @@
 package dev.ashlar.master.query;
 
 import dev.ashlar.master.placement.ClusterView;
-import dev.ashlar.master.state.QueryLimits;
-import dev.ashlar.master.state.Tokens;
+import dev.ashlar.master.state.cluster.Tokens;
 import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.snapshot.Retention;
 import dev.ashlar.master.state.table.ChunkUsers;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
@@ -13,6 +13,7 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.QueryLimits;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
@@ -20,7 +21,6 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Rows.SessionRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;

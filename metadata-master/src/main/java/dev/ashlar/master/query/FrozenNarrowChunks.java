@@ -1,5 +1,6 @@
 package dev.ashlar.master.query;
 
+import dev.ashlar.master.state.snapshot.Retention;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -9,7 +10,6 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.SnapshotIds;

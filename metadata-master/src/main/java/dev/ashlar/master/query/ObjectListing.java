@@ -2,14 +2,14 @@ package dev.ashlar.master.query;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.ashlar.master.state.QueryLimits;
-import dev.ashlar.master.state.object.BucketTable;
-import dev.ashlar.master.state.object.KeyPath;
-import dev.ashlar.master.state.object.ObjectLocks;
-import dev.ashlar.master.state.object.VersionChain;
+import dev.ashlar.master.state.bucket.BucketTable;
+import dev.ashlar.master.state.bucket.KeyPath;
+import dev.ashlar.master.state.bucket.ObjectLocks;
+import dev.ashlar.master.state.bucket.VersionChain;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.QueryLimits;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.SafetyDetails;
 import dev.ashlar.master.state.table.Tables;

@@ -1,10 +1,10 @@
 package dev.ashlar.master.query;
 
+import dev.ashlar.master.state.bucket.BucketTable;
+import dev.ashlar.master.state.bucket.KeyPath;
+import dev.ashlar.master.state.bucket.LifecycleTable;
+import dev.ashlar.master.state.bucket.VersionChain;
 import dev.ashlar.master.state.object.AccessKeyTable;
-import dev.ashlar.master.state.object.BucketTable;
-import dev.ashlar.master.state.object.KeyPath;
-import dev.ashlar.master.state.object.LifecycleTable;
-import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.internal.names.BucketXattrs;

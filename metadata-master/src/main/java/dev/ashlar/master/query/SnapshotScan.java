@@ -1,15 +1,15 @@
 package dev.ashlar.master.query;
 
-import dev.ashlar.master.state.QueryLimits;
 import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.snapshot.Retention;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Origin;
+import dev.ashlar.master.state.table.QueryLimits;
 import dev.ashlar.master.state.table.RowHistory;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentReply.Chunk;

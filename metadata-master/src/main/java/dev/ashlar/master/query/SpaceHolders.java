@@ -1,6 +1,8 @@
 package dev.ashlar.master.query;
 
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.quota.QuotaUse;
+import dev.ashlar.master.state.quota.Upload;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -12,8 +14,6 @@ import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.state.table.UsageLedger;
-import dev.ashlar.master.state.tree.QuotaUse;
-import dev.ashlar.master.state.tree.Upload;
 import dev.ashlar.protocol.internal.text.ByteSize;
 import dev.ashlar.protocol.internal.volume.ReservedNames;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;

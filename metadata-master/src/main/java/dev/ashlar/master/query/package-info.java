@@ -1,6 +1,5 @@
 /**
- * Deterministic queries that combine the replicated state with the leader's view of the disks:
- * chunk locations and block reports.
+ * The queries of the replicated state, their permissions, and the locations of chunks on the disks.
  */
 @NullMarked
 package dev.ashlar.master.query;

@@ -1,7 +1,7 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.AlertTables;
+import dev.ashlar.master.state.cluster.AlertTables;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;

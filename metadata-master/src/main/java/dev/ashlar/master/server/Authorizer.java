@@ -2,10 +2,10 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.AccessCommand;
-import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.access.SessionOwners;
+import dev.ashlar.master.state.log.AccessCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.access.Caller;

@@ -2,9 +2,9 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.query.ExtentQueries;
+import dev.ashlar.master.query.QueryFootprint;
+import dev.ashlar.master.query.QueryFootprint.Content;
 import dev.ashlar.master.state.Declarations;
-import dev.ashlar.master.state.QueryFootprint;
-import dev.ashlar.master.state.QueryFootprint.Content;
 import dev.ashlar.master.state.access.PrivateFiles;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.access.RoleTable;

@@ -4,8 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.backup.RestoredTransfer;
-import dev.ashlar.master.server.MasterConfig.Peer;
-import dev.ashlar.master.server.MasterIdentity.Founder;
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterIdentity;
+import dev.ashlar.master.config.MasterIdentity.Founder;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.concurrent.Retry;
@@ -38,7 +40,7 @@ import java.util.UUID;
  * <p>A master started with {@code --join} takes the group id from the leader, and can vote once the
  * leader adds it. This class is deterministic and does its I/O to peers through {@link PeerClient}.
  */
-final class ClusterBootstrap {
+public final class ClusterBootstrap {
   /**
    * Asks a master for its identity; when joining, asks the leader that it names. Fails with
    * UNAVAILABLE, TIMEOUT or NOT_LEADER while there is no answer.

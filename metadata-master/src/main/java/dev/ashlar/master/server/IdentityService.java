@@ -1,7 +1,8 @@
 package dev.ashlar.master.server;
 
-import dev.ashlar.master.server.MasterIdentity.Founder;
-import dev.ashlar.master.state.Roster;
+import dev.ashlar.master.config.MasterIdentity;
+import dev.ashlar.master.config.MasterIdentity.Founder;
+import dev.ashlar.master.state.cluster.Roster;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;

@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.state.access.RevocationTable;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;

@@ -1,10 +1,11 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.raft.Replicator.Member;
-import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.Roster;
+import dev.ashlar.master.state.cluster.Roster;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;

@@ -1,6 +1,7 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.master.backup.RestoredTransfer;
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.leader.Allocator;
 import dev.ashlar.master.leader.HeartbeatHandler;
 import dev.ashlar.master.leader.JobService;
@@ -8,9 +9,9 @@ import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.LifecycleService;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.query.ChunkLocator;
-import dev.ashlar.master.state.AccessCommand;
-import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.Preconditions;
+import dev.ashlar.master.state.log.AccessCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;

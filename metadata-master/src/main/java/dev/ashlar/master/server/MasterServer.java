@@ -3,6 +3,8 @@ package dev.ashlar.master.server;
 import dev.ashlar.master.backup.RecoveredState;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.backup.RestoredTransfer;
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterIdentity;
 import dev.ashlar.master.leader.MasterProbes;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.raft.FatalHandler;

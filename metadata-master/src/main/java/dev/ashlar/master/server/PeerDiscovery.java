@@ -1,7 +1,8 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterConfig.Peer;
 import dev.ashlar.master.health.Problem;
-import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.message.MasterReply.Introduced;

@@ -1,6 +1,7 @@
 package dev.ashlar.master.server;
 
-import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterConfig.Peer;
 import dev.ashlar.protocol.internal.storage.ChecksummedFile;
 import java.io.IOException;
 import java.nio.file.Files;

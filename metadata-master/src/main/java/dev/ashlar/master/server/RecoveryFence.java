@@ -2,12 +2,14 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.master.backup.KeptDirectory;
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterIdentity;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.Replicator;
-import dev.ashlar.master.state.HistoryTable;
-import dev.ashlar.master.state.HistoryTable.Stamp;
-import dev.ashlar.master.state.Roster;
+import dev.ashlar.master.state.cluster.HistoryTable;
+import dev.ashlar.master.state.cluster.HistoryTable.Stamp;
+import dev.ashlar.master.state.cluster.Roster;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;

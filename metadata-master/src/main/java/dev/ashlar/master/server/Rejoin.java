@@ -1,7 +1,9 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.master.backup.RestoredDirectory;
-import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterIdentity;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MonitorRequest.RejoinMaster;

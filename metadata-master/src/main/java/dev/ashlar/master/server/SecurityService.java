@@ -2,9 +2,9 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.AccessCommand;
 import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.access.RevocationTable;
+import dev.ashlar.master.state.log.AccessCommand;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;

@@ -1,16 +1,17 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.master.state.content.FileCommits;
-import dev.ashlar.master.state.content.Staging;
+import dev.ashlar.master.state.cluster.BackupCommands;
+import dev.ashlar.master.state.commit.FileCommits;
+import dev.ashlar.master.state.content.Relocation;
 import dev.ashlar.master.state.content.StepwiseEdit;
-import dev.ashlar.master.state.extent.Relocation;
+import dev.ashlar.master.state.extent.Staging;
 import dev.ashlar.master.state.posix.ClientLeases;
+import dev.ashlar.master.state.snapshot.SnapshotCommands;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables.Found;
-import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.Message;

@@ -1,5 +1,9 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.master.state.log.AccessCommand;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.JournalLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Keys;
@@ -8,7 +12,6 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.message.ErrorReply;
-import dev.ashlar.protocol.message.Message;
 import java.util.ArrayList;
 import java.util.List;
 

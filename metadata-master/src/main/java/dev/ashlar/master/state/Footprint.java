@@ -1,10 +1,10 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.access.CommandGuard;
-import dev.ashlar.master.state.posix.ChangeLog.Event;
+import dev.ashlar.master.state.lease.ChangeLog.Event;
+import dev.ashlar.master.state.namespace.TreeGuard;
 import dev.ashlar.master.state.posix.CommandTargets;
 import dev.ashlar.master.state.posix.LeaseGrace;
-import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.PosixReply.ChangeKind;
 import java.util.List;

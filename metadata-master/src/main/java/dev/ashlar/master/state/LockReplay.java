@@ -1,11 +1,10 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.master.state.file.DirectoryEntries;
 import dev.ashlar.master.state.object.ObjectCommands;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.LockClock;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.tree.TreeCommands;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ObjectCommand;

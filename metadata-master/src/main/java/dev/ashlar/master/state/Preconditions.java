@@ -1,7 +1,7 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.access.CommandGuard;
-import dev.ashlar.master.state.object.LifecycleTable;
+import dev.ashlar.master.state.bucket.LifecycleTable;
 import dev.ashlar.master.state.posix.CommandTargets;
 import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.table.Changes;

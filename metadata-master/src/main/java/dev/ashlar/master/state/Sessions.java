@@ -1,12 +1,14 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.master.state.LogCommand.ClientCommand;
 import dev.ashlar.master.state.access.CommandGuard;
 import dev.ashlar.master.state.access.SessionOwners;
-import dev.ashlar.master.state.content.FileContents;
+import dev.ashlar.master.state.file.FileContents;
+import dev.ashlar.master.state.log.LogCommand.ClientCommand;
+import dev.ashlar.master.state.namespace.TreeGuard;
 import dev.ashlar.master.state.posix.ClientLeases;
 import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.posix.LeaseGrace;
+import dev.ashlar.master.state.snapshot.SnapshotFence;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Encoding;
@@ -16,8 +18,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Rows.SessionRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.SnapshotFence;
-import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;

@@ -5,7 +5,7 @@ import static dev.ashlar.master.history.Points.STEP_MS;
 import static dev.ashlar.master.history.Points.point;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.master.state.LogCommand.AppendTimeSeries;
+import dev.ashlar.master.state.log.LogCommand.AppendTimeSeries;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

@@ -1,12 +1,12 @@
 package dev.ashlar.master.leader;
 
-import dev.ashlar.master.leader.liveness.Timing;
+import dev.ashlar.master.config.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.query.ObjectQueries;
 import dev.ashlar.master.query.TreeQueries;
 import dev.ashlar.master.server.LocalReplicator;
-import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;

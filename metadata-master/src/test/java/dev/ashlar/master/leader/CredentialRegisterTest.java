@@ -5,9 +5,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.server.LocalReplicator;
-import dev.ashlar.master.state.AccessCommand;
-import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.AccessCommand;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;

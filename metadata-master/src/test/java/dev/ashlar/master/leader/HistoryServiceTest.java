@@ -4,13 +4,13 @@ import static dev.ashlar.master.history.Points.START_MS;
 import static dev.ashlar.master.history.Points.STEP_MS;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.master.config.Timing;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
-import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.server.LocalReplicator;
-import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.TimeSeriesTable;
+import dev.ashlar.master.state.cluster.TimeSeriesTable;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;

@@ -4,11 +4,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.master.leader.liveness.Timing;
+import dev.ashlar.master.config.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.server.LocalReplicator;
-import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.LockClock;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Refusal;

@@ -6,7 +6,7 @@ import static dev.ashlar.master.leader.BucketFixture.KEY;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import dev.ashlar.master.leader.liveness.Timing;
+import dev.ashlar.master.config.Timing;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;

@@ -6,10 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.server.LocalReplicator;
-import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.snapshot.SafetySnapshots;
 import dev.ashlar.master.state.table.SnapshotRow;
-import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;

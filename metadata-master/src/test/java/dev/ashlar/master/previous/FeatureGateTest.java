@@ -4,9 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.master.state.AccessCommand;
-import dev.ashlar.master.state.AlertCommand;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.AccessCommand;
+import dev.ashlar.master.state.log.AlertCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.codec.Tag;

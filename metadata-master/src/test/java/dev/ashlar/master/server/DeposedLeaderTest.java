@@ -3,11 +3,13 @@ package dev.ashlar.master.server;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterIdentity;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.PauseDetector;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.server.MasterConfig.Peer;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;

@@ -1,9 +1,11 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterIdentity;
 import dev.ashlar.master.leader.LeadershipMonitor;
 import dev.ashlar.master.leader.content.Migrator;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;

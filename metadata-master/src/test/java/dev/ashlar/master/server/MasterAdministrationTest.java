@@ -4,8 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.Roster;
+import dev.ashlar.master.state.cluster.Roster;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;

@@ -2,7 +2,8 @@ package dev.ashlar.master.server;
 
 import static dev.ashlar.testing.Records.with;
 
-import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterConfig.Peer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -3,7 +3,9 @@ package dev.ashlar.master.server;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 
-import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterIdentity;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;

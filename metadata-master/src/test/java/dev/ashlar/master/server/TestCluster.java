@@ -3,8 +3,9 @@ package dev.ashlar.master.server;
 import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.fail;
 
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterConfig.Peer;
 import dev.ashlar.master.raft.RaftSettings;
-import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Command;

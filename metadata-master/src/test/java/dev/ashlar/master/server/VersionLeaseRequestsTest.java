@@ -5,9 +5,11 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterIdentity;
 import dev.ashlar.master.server.MasterRequestHandlerTest.Request;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;

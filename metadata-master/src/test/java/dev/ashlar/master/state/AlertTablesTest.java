@@ -9,6 +9,8 @@ import dev.ashlar.master.alert.DeliveryBoard;
 import dev.ashlar.master.alert.Locations;
 import dev.ashlar.master.alert.Situation;
 import dev.ashlar.master.health.Problem;
+import dev.ashlar.master.state.cluster.AlertTables;
+import dev.ashlar.master.state.log.AlertCommand;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;

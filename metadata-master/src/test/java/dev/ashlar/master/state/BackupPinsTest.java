@@ -2,6 +2,8 @@ package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.master.state.log.BackupLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.BackupPins.Release;
 import dev.ashlar.master.state.table.Keys.Table;

@@ -8,9 +8,12 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.master.state.LogCommand.ClientCommand;
 import dev.ashlar.master.state.access.Permissions;
-import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.lease.Journals;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.JournalLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.log.LogCommand.ClientCommand;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;

@@ -8,12 +8,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.leader.content.ReclaimPlanner;
 import dev.ashlar.master.leader.lease.ReadPins;
+import dev.ashlar.master.state.snapshot.SnapshotFence;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.UsageLedger;
-import dev.ashlar.master.state.tree.SnapshotFence;
 import dev.ashlar.master.store.CountingTxn;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;

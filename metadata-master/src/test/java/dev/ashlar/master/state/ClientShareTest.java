@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.healing.HealingPlanner;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.table.Lifecycle;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;

@@ -4,6 +4,7 @@ import static dev.ashlar.master.state.ExtentWorld.UNIT;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.ErrorCode;

@@ -2,8 +2,8 @@ package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.master.state.LogCommand.DeletionKey;
 import dev.ashlar.master.state.NaiveFs.Node;
+import dev.ashlar.master.state.log.LogCommand.DeletionKey;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;

@@ -3,8 +3,11 @@ package dev.ashlar.master.state;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 
+import dev.ashlar.master.query.QueryFootprint;
+import dev.ashlar.master.query.QueryTargets;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.log.PosixLogCommand;
 import dev.ashlar.master.state.posix.Delegations;
-import dev.ashlar.master.state.posix.QueryTargets;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.message.Attr;

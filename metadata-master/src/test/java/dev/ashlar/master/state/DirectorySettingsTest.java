@@ -3,7 +3,7 @@ package dev.ashlar.master.state;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.master.state.namespace.Attributes;
+import dev.ashlar.master.state.attribute.Attributes;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;

@@ -3,7 +3,7 @@ package dev.ashlar.master.state;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.master.state.LogCommand.DeletionKey;
+import dev.ashlar.master.state.log.LogCommand.DeletionKey;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;

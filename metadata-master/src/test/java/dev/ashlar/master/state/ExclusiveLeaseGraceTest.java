@@ -5,7 +5,8 @@ import static dev.ashlar.master.state.StateFixture.opened;
 import static dev.ashlar.master.state.StateFixture.refused;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.lease.Holds;
+import dev.ashlar.master.state.log.PosixLogCommand;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.ErrorCode;

@@ -12,6 +12,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.query.ExtentQueries;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.ChunkUsers;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.OldLevel;

@@ -4,6 +4,7 @@ import static dev.ashlar.master.state.ExtentWorld.UNIT;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.master.state.log.ContentLogCommand;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;

@@ -8,6 +8,8 @@ import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.query.ExtentQueries;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.migration.Migration;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.SnapshotView;

@@ -11,11 +11,12 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.query.TreeQueries;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.snapshot.Retention;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.UsageLedger;
-import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;

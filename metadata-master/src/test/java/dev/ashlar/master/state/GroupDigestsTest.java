@@ -5,7 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.query.BlockReportChecker;
-import dev.ashlar.master.state.LogCommand.DiskBlock;
+import dev.ashlar.master.state.cluster.GroupDigests;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.log.LogCommand.DiskBlock;
 import dev.ashlar.master.state.table.DigestRow;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.GroupRow;

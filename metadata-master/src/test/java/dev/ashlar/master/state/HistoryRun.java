@@ -2,8 +2,9 @@ package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.master.state.LogCommand.ClientCommand;
 import dev.ashlar.master.state.NaiveFs.Node;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.log.LogCommand.ClientCommand;
 import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;

@@ -4,7 +4,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.master.state.HistoryTable.Stamp;
+import dev.ashlar.master.state.cluster.HistoryTable;
+import dev.ashlar.master.state.cluster.HistoryTable.Stamp;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.HistoryCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;

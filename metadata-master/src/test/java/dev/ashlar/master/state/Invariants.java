@@ -7,7 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.query.BlockReportChecker;
-import dev.ashlar.master.state.LogCommand.DeletionKey;
+import dev.ashlar.master.state.cluster.GroupDigests;
+import dev.ashlar.master.state.log.LogCommand.DeletionKey;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;

@@ -4,6 +4,7 @@ import static dev.ashlar.master.state.ExtentWorld.MIRROR;
 import static dev.ashlar.master.state.ExtentWorld.UNIT;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 
+import dev.ashlar.master.state.log.JournalLogCommand;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;

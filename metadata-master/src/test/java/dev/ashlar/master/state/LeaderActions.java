@@ -1,9 +1,10 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.master.query.BlockQueries;
-import dev.ashlar.master.state.LogCommand.DeletionKey;
-import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.NaiveFs.Node;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.log.LogCommand.DeletionKey;
+import dev.ashlar.master.state.log.LogCommand.DiskBlock;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.BlockKey;

@@ -9,6 +9,8 @@ import dev.ashlar.master.health.WriteChecks;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.table.Lifecycle;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import java.util.List;

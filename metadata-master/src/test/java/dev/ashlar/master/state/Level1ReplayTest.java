@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.log.ContentLogCommand;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.OldLevel;

@@ -12,6 +12,7 @@ import dev.ashlar.master.lifecycle.DrainProgress;
 import dev.ashlar.master.lifecycle.LifecycleActions;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.PlacementSettings;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;

@@ -10,6 +10,7 @@ import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.SingleCopies;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.message.ChunkPlace;

@@ -10,6 +10,8 @@ import dev.ashlar.master.health.LossAnalysis;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.LossRow.Remains;

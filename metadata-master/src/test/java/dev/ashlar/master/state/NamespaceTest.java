@@ -8,6 +8,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.lookup.NamespaceQueries;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.SnapshotView;

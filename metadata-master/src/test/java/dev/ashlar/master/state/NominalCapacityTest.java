@@ -7,7 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.MovePlanner;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Lifecycle;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.protocol.AshlarException;

@@ -4,8 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.master.state.posix.ChangeReader;
-import dev.ashlar.master.state.posix.PosixQueries;
+import dev.ashlar.master.query.PosixQueries;
+import dev.ashlar.master.state.lease.ChangeReader;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;

@@ -11,6 +11,8 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.query.ObjectQueries;
+import dev.ashlar.master.state.log.AccessCommand;
+import dev.ashlar.master.state.log.ContentLogCommand;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.MaxLock;
 import dev.ashlar.master.state.table.OldLevel;

@@ -3,6 +3,8 @@ package dev.ashlar.master.state;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows;
 import dev.ashlar.master.store.MemoryStore;

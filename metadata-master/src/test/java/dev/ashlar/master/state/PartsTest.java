@@ -10,6 +10,7 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.state.content.Parts;
+import dev.ashlar.master.state.log.ContentLogCommand;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;

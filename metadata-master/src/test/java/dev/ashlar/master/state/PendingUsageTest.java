@@ -9,9 +9,10 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.query.SpaceHolders;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.quota.QuotaUse;
+import dev.ashlar.master.state.quota.Upload;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.tree.QuotaUse;
-import dev.ashlar.master.state.tree.Upload;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;

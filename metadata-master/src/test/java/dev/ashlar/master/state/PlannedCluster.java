@@ -13,6 +13,7 @@ import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.placement.Spread;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.SnapshotView;

@@ -5,9 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.master.state.posix.ChangeLog;
-import dev.ashlar.master.state.posix.ChangeReader;
-import dev.ashlar.master.state.posix.PosixQueries;
+import dev.ashlar.master.query.PosixQueries;
+import dev.ashlar.master.state.lease.ChangeLog;
+import dev.ashlar.master.state.lease.ChangeReader;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.ErrorCode;

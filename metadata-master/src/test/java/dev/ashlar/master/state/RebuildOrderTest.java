@@ -8,6 +8,7 @@ import dev.ashlar.master.healing.HealingPlanner;
 import dev.ashlar.master.healing.Stall;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.PlacementSettings;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.AshlarException;

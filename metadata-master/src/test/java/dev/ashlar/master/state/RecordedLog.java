@@ -2,6 +2,7 @@ package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;

@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.health.ReplicationJobs;
+import dev.ashlar.master.state.protection.ReplicaStates;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.SnapshotView;
-import dev.ashlar.master.state.tree.ReplicaStates;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.ErrorReason;

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.protocol.ErrorCode;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;

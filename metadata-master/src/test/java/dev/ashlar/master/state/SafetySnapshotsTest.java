@@ -9,10 +9,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.query.ObjectQueries;
 import dev.ashlar.master.state.access.Permissions;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.snapshot.SafetyLimits;
+import dev.ashlar.master.state.snapshot.SafetySnapshots;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Subtree;
-import dev.ashlar.master.state.tree.SafetyLimits;
-import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;

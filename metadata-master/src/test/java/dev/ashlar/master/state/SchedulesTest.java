@@ -3,7 +3,8 @@ package dev.ashlar.master.state;
 import static dev.ashlar.master.state.StateFixture.done;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.master.state.tree.Schedules;
+import dev.ashlar.master.state.log.AccessCommand;
+import dev.ashlar.master.state.snapshot.Schedules;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;

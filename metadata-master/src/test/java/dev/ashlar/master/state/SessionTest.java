@@ -7,7 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
-import dev.ashlar.master.state.LogCommand.ClientCommand;
+import dev.ashlar.master.query.SessionQueries;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.log.LogCommand.ClientCommand;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.ErrorCode;

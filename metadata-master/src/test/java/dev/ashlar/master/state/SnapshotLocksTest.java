@@ -7,6 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.query.TreeQueries;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.SnapshotRow;

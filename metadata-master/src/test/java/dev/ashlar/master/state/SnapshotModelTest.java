@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.query.TreeQueries;
+import dev.ashlar.master.state.log.ContentLogCommand;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;

@@ -3,6 +3,7 @@ package dev.ashlar.master.state;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.lookup.NamespaceQueries;
 import dev.ashlar.master.state.table.ClusterCounters;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;

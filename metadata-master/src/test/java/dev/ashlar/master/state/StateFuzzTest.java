@@ -2,6 +2,7 @@ package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.Rows;
 import dev.ashlar.master.store.StoreException;

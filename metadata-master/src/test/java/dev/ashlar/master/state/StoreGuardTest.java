@@ -11,8 +11,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.query.SpaceHolders;
 import dev.ashlar.master.state.access.Permissions;
+import dev.ashlar.master.state.snapshot.SnapshotSpace;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.tree.SnapshotSpace;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;

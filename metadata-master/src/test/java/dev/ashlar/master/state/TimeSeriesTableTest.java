@@ -10,7 +10,8 @@ import static dev.ashlar.protocol.internal.capacity.HistoryPeriod.MONTH;
 import static dev.ashlar.protocol.internal.capacity.HistoryPeriod.YEAR;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.master.state.LogCommand.AppendTimeSeries;
+import dev.ashlar.master.state.cluster.TimeSeriesTable;
+import dev.ashlar.master.state.log.LogCommand.AppendTimeSeries;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;

@@ -11,12 +11,12 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.state.bucket.KeyPath;
+import dev.ashlar.master.state.bucket.LifecycleTable;
+import dev.ashlar.master.state.bucket.ObjectLocks;
+import dev.ashlar.master.state.bucket.VersionChain;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.object.AccessKeyTable;
-import dev.ashlar.master.state.object.KeyPath;
-import dev.ashlar.master.state.object.LifecycleTable;
-import dev.ashlar.master.state.object.ObjectLocks;
-import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.store.MemoryStore;

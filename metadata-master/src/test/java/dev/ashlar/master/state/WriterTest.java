@@ -11,7 +11,9 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.query.BlockQueries;
-import dev.ashlar.master.state.LogCommand.DeletionKey;
+import dev.ashlar.master.query.SessionQueries;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.log.LogCommand.DeletionKey;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.ChunkRow;

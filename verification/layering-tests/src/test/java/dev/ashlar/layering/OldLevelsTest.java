@@ -30,46 +30,46 @@ class OldLevelsTest {
    */
   private static final String ALLOWED =
       """
-      OldLevel          the constants
-      AttributeRules    4: writers drop capabilities; 5 and 6: more attributes need the superuser
-      EntryRules        4: any user makes whiteouts; 5: only the owner changes a bucket's archive
-      Location          5: the path in a tombstone keeps the name of the uploads directory
-      Permissions       4: set-ID bits; 5: closed directories; 6: volume prefixes; 7: stores
-      ContentChanges    4: a large change takes several entries
-      ExtentEdits       2: a commit edits extents; 4: journaled writes keep their ctime
-      FileContents      2: a deleted file keeps its chunks for readers
-      FileNamer         5: a commit cannot create directories beyond the greatest depth
-      Holds             6: an exclusive lease shares the grace period of its client
-      PackSteps         5: a pack takes several entries, and its reply has reasons
-      Acls              4: the attributes of ACLs take effect
-      Attributes        6: tags keep the age of an object, and the note of a copy can be set
-      DirectoryEntries  4: a first name ends a tombstone; 5: folders log their attributes
-      Namespace         4: an open file without a name can be linked
-      ArchiveGuard      6: file commands cannot change old versions
-      BucketTable       5: the attribute for versioning, which any user could set, takes effect
-      KeyPath           6: the attribute of a deleted folder takes effect
-      ObjectKeys        6: a folder gets a ctime for each change
+      OldLevel           the constants
+      AttributeRules     4: writers drop capabilities; 5 and 6: more attributes need the superuser
+      EntryRules         4: any user makes whiteouts; 5: only the owner changes a bucket's archive
+      Location           5: the path in a tombstone keeps the name of the uploads directory
+      Permissions        4: set-ID bits; 5: closed directories; 6: volume prefixes; 7: stores
+      ContentChanges     4: a large change takes several entries
+      ExtentEdits        2: a commit edits extents; 4: journaled writes keep their ctime
+      FileContents       2: a deleted file keeps its chunks for readers
+      FileNamer          5: a commit cannot create directories beyond the greatest depth
+      Holds              6: an exclusive lease shares the grace period of its client
+      PackSteps          5: a pack takes several entries, and its reply has reasons
+      Acls               4: the attributes of ACLs take effect
+      Attributes         6: tags keep the age of an object, and the note of a copy can be set
+      DirectoryEntries   4: a first name ends a tombstone; 5: folders log their attributes
+      Namespace          4: an open file without a name can be linked
+      ArchiveGuard       6: file commands cannot change old versions
+      BucketTable        5: the attribute for versioning, which any user could set, takes effect
+      KeyPath            6: the attribute of a deleted folder takes effect
+      ObjectKeys         6: a folder gets a ctime for each change
       ObjectLockCommands 6: folders can be locked, and a lock stores the version's id
-      ObjectWrite       5: a replaced object passes on its attributes
-      Supersession      6: the id of a locked version, and the end of its writer's lease
-      VersionChain      6: ids are unique; 7: the attribute of a merged history takes effect
-      ChangeLog         5: one entry logs a bounded amount, and may log a pruned directory
-      LeaseGrace        4: invalid lock ranges are refused before an ended lease is
-      RowChanges        4: the budget; 5: metered reads, roles, reasons and a clock that goes back
-      ClusterHeader     2: the row has a byte for the level
-      CopyOnWrite       5: snapshots keep quotas and schedules
-      Inodes            4: depth, names that are not UTF-8, and attributes of content; 5: SSDs
-      Policies          4: a narrow code stands in; 7: it needs only one parity block
-      DirectorySettings 5: a directory with settings needs their rights to be removed
-      Limit             6: the stored refusal counts old versions
-      LinkedFiles       5: quotas choose the hard link that is charged
-      PendingCharges    5: quotas count data without a name
-      Upload            5: quotas count the parts of uploads
-      ProtectionGuard   6: a locked object can change its policy, and a transfer hide a snapshot
-      ReceiveFence      5: no snapshot of an unfinished transfer; 6: fewer names are exempt
-      ReplicaRoles      7: a promotion uses up an epoch
-      Schedules         5 and 6: the row has more fields
-      StoreNames        7: the names of a store's files are reserved
+      ObjectWrite        5: a replaced object passes on its attributes
+      Supersession       6: the id of a locked version, and the end of its writer's lease
+      VersionChain       6: ids are unique; 7: the attribute of a merged history takes effect
+      ChangeLog          5: one entry logs a bounded amount, and may log a pruned directory
+      LeaseGrace         4: invalid lock ranges are refused before an ended lease is
+      RowChanges         4: the budget; 5: metered reads, roles, reasons and a clock that goes back
+      ClusterHeader      2: the row has a byte for the level
+      CopyOnWrite        5: snapshots keep quotas and schedules
+      Inodes             4: depth, names that are not UTF-8, and attributes of content; 5: SSDs
+      Policies           4: a narrow code stands in; 7: it needs only one parity block
+      DirectorySettings  5: a directory with settings needs their rights to be removed
+      Limit              6: the stored refusal counts old versions
+      LinkedFiles        5: quotas choose the hard link that is charged
+      PendingCharges     5: quotas count data without a name
+      Upload             5: quotas count the parts of uploads
+      ProtectionGuard    6: a locked object can change its policy, and a transfer hide a snapshot
+      ReceiveFence       5: no snapshot of an unfinished transfer; 6: fewer names are exempt
+      ReplicaRoles       7: a promotion uses up an epoch
+      Schedules          5 and 6: the row has more fields
+      StoreNames         7: the names of a store's files are reserved
       """;
 
   @Test

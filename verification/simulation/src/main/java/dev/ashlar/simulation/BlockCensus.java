@@ -2,11 +2,11 @@ package dev.ashlar.simulation;
 
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.snapshot.Retention;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;

@@ -2,9 +2,9 @@ package dev.ashlar.simulation;
 
 import dev.ashlar.master.raft.LogApplier;
 import dev.ashlar.master.server.EmbeddedMaster;
-import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ReadMeter;

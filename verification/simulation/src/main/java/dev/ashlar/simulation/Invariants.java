@@ -2,7 +2,7 @@ package dev.ashlar.simulation;
 
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.lease.Journals;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;

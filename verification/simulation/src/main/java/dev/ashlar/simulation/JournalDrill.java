@@ -3,7 +3,7 @@ package dev.ashlar.simulation;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileReader;
-import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.lease.Journals;
 import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;

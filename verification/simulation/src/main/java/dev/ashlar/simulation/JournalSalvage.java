@@ -1,7 +1,7 @@
 package dev.ashlar.simulation;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.lease.Journals;
 import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;

@@ -1,7 +1,7 @@
 package dev.ashlar.simulation;
 
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.server.EmbeddedMaster;
-import dev.ashlar.master.server.MasterConfig;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;

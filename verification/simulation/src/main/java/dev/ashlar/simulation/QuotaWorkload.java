@@ -1,8 +1,8 @@
 package dev.ashlar.simulation;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.lease.Holds;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;

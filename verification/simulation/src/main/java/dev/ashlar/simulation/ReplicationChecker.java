@@ -1,6 +1,6 @@
 package dev.ashlar.simulation;
 
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.codec.DecodeException;
 import dev.ashlar.protocol.codec.RecordCodec;

@@ -1,8 +1,8 @@
 package dev.ashlar.simulation;
 
 import dev.ashlar.master.raft.LogApplier;
-import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.DigestRow;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.GroupRow;

@@ -14,7 +14,7 @@ import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.host.setup.machine.Host;
 import dev.ashlar.host.setup.machine.Plan;
 import dev.ashlar.host.setup.membership.Cluster;
-import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.message.Inventory;
 import java.io.Closeable;

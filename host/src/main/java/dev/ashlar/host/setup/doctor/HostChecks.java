@@ -23,7 +23,7 @@ import dev.ashlar.host.setup.machine.Unit;
 import dev.ashlar.host.setup.membership.Cluster;
 import dev.ashlar.host.setup.membership.Invitation;
 import dev.ashlar.host.setup.membership.Quorum;
-import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.server.PeerFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;

@@ -17,7 +17,7 @@ import dev.ashlar.host.setup.membership.Cluster;
 import dev.ashlar.host.setup.membership.Quorum;
 import dev.ashlar.master.backup.KeptDirectory;
 import dev.ashlar.master.backup.RestoredDirectory;
-import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.server.PeerFile;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Inventory;

@@ -7,7 +7,7 @@ import dev.ashlar.host.setup.disks.BootEntries;
 import dev.ashlar.host.setup.disks.EarlierData;
 import dev.ashlar.host.setup.machine.Host;
 import dev.ashlar.host.setup.machine.Plan;
-import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.server.PeerFile;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import java.io.IOException;

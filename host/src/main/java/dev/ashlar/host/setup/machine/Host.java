@@ -14,7 +14,7 @@ import dev.ashlar.host.server.MasterCommand;
 import dev.ashlar.host.server.ServerArguments;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.LocalFiles;
-import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.config.MasterConfig;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.FileChannel;

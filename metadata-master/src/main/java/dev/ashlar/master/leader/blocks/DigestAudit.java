@@ -2,7 +2,7 @@ package dev.ashlar.master.leader.blocks;
 
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.DigestRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.message.ErrorReply;

@@ -1,7 +1,7 @@
 package dev.ashlar.master.leader.blocks;
 
 import dev.ashlar.master.leader.liveness.LivenessTracker;
-import dev.ashlar.master.state.LogCommand.DiskBlock;
+import dev.ashlar.master.state.log.LogCommand.DiskBlock;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;

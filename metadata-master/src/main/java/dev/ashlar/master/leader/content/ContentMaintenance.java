@@ -2,7 +2,7 @@ package dev.ashlar.master.leader.content;
 
 import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import java.util.concurrent.CompletableFuture;
 
 /** Proposes the reclamation of unpinned extents. Runs on the duty thread. */

@@ -2,7 +2,7 @@ package dev.ashlar.master.leader.content;
 
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.ContentLogCommand;
+import dev.ashlar.master.state.log.ContentLogCommand;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;

@@ -1,10 +1,12 @@
 package dev.ashlar.master.leader.content;
 
 import dev.ashlar.master.leader.lease.ReadPins;
-import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.ContentLogCommand.Retained;
-import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.extent.Reclamation;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.ContentLogCommand.Retained;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.snapshot.Retention;
+import dev.ashlar.master.state.snapshot.SnapshotCommands;
 import dev.ashlar.master.state.table.ExtentRows;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
@@ -14,8 +16,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
-import dev.ashlar.master.state.tree.Retention;
-import dev.ashlar.master.state.tree.SnapshotCommands;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.ashlar.master.leader.content;
 
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.content.Staging;
+import dev.ashlar.master.state.extent.Staging;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.AshlarException;

@@ -1,7 +1,7 @@
 package dev.ashlar.master.leader.content;
 
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.Tokens;
+import dev.ashlar.master.state.cluster.Tokens;
 import dev.ashlar.master.state.table.Rows.TokenKeyRow;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;

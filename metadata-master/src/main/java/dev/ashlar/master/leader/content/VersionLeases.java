@@ -1,7 +1,7 @@
 package dev.ashlar.master.leader.content;
 
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.lease.Journals;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;

@@ -10,7 +10,7 @@ import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;

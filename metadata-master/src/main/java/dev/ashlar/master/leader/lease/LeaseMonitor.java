@@ -1,13 +1,13 @@
 package dev.ashlar.master.leader.lease;
 
-import dev.ashlar.master.leader.liveness.Timing;
+import dev.ashlar.master.config.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.PosixLogCommand;
-import dev.ashlar.master.state.SessionQueries;
-import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.query.SessionQueries;
+import dev.ashlar.master.state.lease.GraceTable;
+import dev.ashlar.master.state.lease.Holds;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.log.PosixLogCommand;
 import dev.ashlar.master.state.posix.ClientLeases;
-import dev.ashlar.master.state.posix.GraceTable;
 import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;

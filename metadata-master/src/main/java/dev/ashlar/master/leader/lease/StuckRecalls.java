@@ -1,8 +1,8 @@
 package dev.ashlar.master.leader.lease;
 
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.state.PosixLogCommand;
-import dev.ashlar.master.state.posix.DelegationTable;
+import dev.ashlar.master.state.lease.DelegationTable;
+import dev.ashlar.master.state.log.PosixLogCommand;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;

@@ -1,9 +1,10 @@
 package dev.ashlar.master.leader.liveness;
 
+import dev.ashlar.master.config.Timing;
 import dev.ashlar.master.health.DuplicateDisks;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;

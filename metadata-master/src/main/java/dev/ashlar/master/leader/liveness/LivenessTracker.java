@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader.liveness;
 
+import dev.ashlar.master.config.Timing;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.Reachability;
 import dev.ashlar.master.leader.liveness.DiskTracker.Disk;
@@ -10,7 +11,7 @@ import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Slowness;
 import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.protocol.AshlarException;

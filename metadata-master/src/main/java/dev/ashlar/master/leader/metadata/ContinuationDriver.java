@@ -1,8 +1,8 @@
 package dev.ashlar.master.leader.metadata;
 
-import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.Continuations;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Message;

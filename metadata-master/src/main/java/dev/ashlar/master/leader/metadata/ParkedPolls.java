@@ -1,8 +1,8 @@
 package dev.ashlar.master.leader.metadata;
 
-import dev.ashlar.master.state.posix.ChangeLog;
-import dev.ashlar.master.state.posix.ChangeReader;
-import dev.ashlar.master.state.posix.PosixQueries;
+import dev.ashlar.master.query.PosixQueries;
+import dev.ashlar.master.state.lease.ChangeLog;
+import dev.ashlar.master.state.lease.ChangeReader;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;

@@ -1,8 +1,8 @@
 package dev.ashlar.master.leader.metadata;
 
 import dev.ashlar.master.raft.LogApplier;
-import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;

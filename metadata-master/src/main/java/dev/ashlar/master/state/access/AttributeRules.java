@@ -1,7 +1,7 @@
 package dev.ashlar.master.state.access;
 
-import dev.ashlar.master.state.namespace.Acls;
-import dev.ashlar.master.state.namespace.Attributes;
+import dev.ashlar.master.state.attribute.Acls;
+import dev.ashlar.master.state.attribute.Attributes;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.OldLevel;

@@ -1,13 +1,13 @@
 package dev.ashlar.master.state.access;
 
-import dev.ashlar.master.state.content.Holds;
-import dev.ashlar.master.state.object.VersionPlace;
-import dev.ashlar.master.state.posix.DelegationTable;
+import dev.ashlar.master.state.bucket.VersionPlace;
+import dev.ashlar.master.state.lease.DelegationTable;
+import dev.ashlar.master.state.lease.Holds;
+import dev.ashlar.master.state.protection.StoreNames;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
-import dev.ashlar.master.state.tree.StoreNames;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;

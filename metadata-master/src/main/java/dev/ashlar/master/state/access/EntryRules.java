@@ -1,11 +1,11 @@
 package dev.ashlar.master.state.access;
 
+import dev.ashlar.master.state.protection.StoreNames;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.StoreNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;

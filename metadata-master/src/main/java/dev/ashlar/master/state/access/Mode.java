@@ -1,6 +1,6 @@
 package dev.ashlar.master.state.access;
 
-import dev.ashlar.master.state.namespace.Acls;
+import dev.ashlar.master.state.attribute.Acls;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.access.Caller;

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.access;
 
-import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.lease.Holds;
+import dev.ashlar.master.state.protection.StoreNames;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -10,7 +11,6 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.StoreNames;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;

@@ -1,13 +1,13 @@
 package dev.ashlar.master.state.access;
 
-import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.lease.Holds;
+import dev.ashlar.master.state.snapshot.Retention;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;

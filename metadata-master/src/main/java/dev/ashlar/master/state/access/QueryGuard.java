@@ -1,12 +1,12 @@
 package dev.ashlar.master.state.access;
 
-import dev.ashlar.master.state.NamespaceQueries;
-import dev.ashlar.master.state.QueryLimits;
-import dev.ashlar.master.state.namespace.Attributes;
-import dev.ashlar.master.state.namespace.PathWalk;
+import dev.ashlar.master.state.attribute.Attributes;
+import dev.ashlar.master.state.lookup.NamespaceQueries;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.PathWalk;
+import dev.ashlar.master.state.table.QueryLimits;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;

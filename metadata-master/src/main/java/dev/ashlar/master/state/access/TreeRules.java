@@ -1,8 +1,8 @@
 package dev.ashlar.master.state.access;
 
+import dev.ashlar.master.state.snapshot.SafetySnapshots;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.TreeCommand;

@@ -1,8 +1,9 @@
 package dev.ashlar.master.state.content;
 
-import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.LogCommand.DeletionKey;
-import dev.ashlar.master.state.LogCommand.DiskBlock;
+import dev.ashlar.master.state.extent.Staging;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.log.LogCommand.DeletionKey;
+import dev.ashlar.master.state.log.LogCommand.DiskBlock;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.DiskLedgerRow;

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.content;
 
+import dev.ashlar.master.state.extent.Staging;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
@@ -36,7 +37,7 @@ public record Commits(Changes c) {
   public record Accepted(int index, StagedRow staged, ChunkRow row) {}
 
   /** Turns staged chunks into committed ones, and returns them by slot. */
-  Map<Integer, ChunkRow> commit(long inode, long epoch, List<CommittedChunk> chunks) {
+  public Map<Integer, ChunkRow> commit(long inode, long epoch, List<CommittedChunk> chunks) {
     Map<Integer, ChunkRow> bySlot = new HashMap<>();
     for (CommittedChunk chunk : chunks) {
       if (bySlot.containsKey(chunk.index())) {

@@ -1,7 +1,9 @@
 package dev.ashlar.master.state.content;
 
-import dev.ashlar.master.state.JournalLogCommand;
 import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.file.FileContents;
+import dev.ashlar.master.state.lease.Journals;
+import dev.ashlar.master.state.log.JournalLogCommand;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.Continuation.Kind;
@@ -33,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 public final class ContentChanges {
   private ContentChanges() {}
 
-  static ContentChange of(
+  public static ContentChange of(
       Kind kind,
       CommitFiles.Leased target,
       CommitFiles.File file,
@@ -76,18 +78,18 @@ public final class ContentChanges {
         m.release());
   }
 
-  static ContentChange of(Command.Truncate m) {
+  public static ContentChange of(Command.Truncate m) {
     return withoutChunks(Kind.TRUNCATE, m.inode(), m.epoch(), List.of(), m.size(), m.modifiedNs());
   }
 
   /** The first {@code length} bytes of a clone. Its edit has the source offset as chunk offset. */
-  static ContentChange of(ExtentCommand.CloneRange m, Attr file, long length) {
+  public static ContentChange of(ExtentCommand.CloneRange m, Attr file, long length) {
     List<Edit> edits = List.of(new Edit(m.offset(), length, 0, m.sourceOffset()));
     return withoutChunks(
         Kind.CLONE, m.inode(), m.epoch(), edits, Math.max(file.size(), m.offset() + length), 0);
   }
 
-  static ContentChange of(ExtentCommand.ReplaceSnapshot m, InodeRow file, long size) {
+  public static ContentChange of(ExtentCommand.ReplaceSnapshot m, InodeRow file, long size) {
     return new ContentChange(
         Kind.REPLACE,
         m.inode(),
@@ -107,7 +109,7 @@ public final class ContentChanges {
         false);
   }
 
-  static ContentChange of(Journals.JournalRow journal, JournalLogCommand.FoldedContent m) {
+  public static ContentChange of(Journals.JournalRow journal, JournalLogCommand.FoldedContent m) {
     return new ContentChange(
         Kind.FOLD,
         journal.inode(),
@@ -144,7 +146,7 @@ public final class ContentChanges {
   }
 
   /** Charges the budget for a change if all of it fits; otherwise returns false. */
-  static boolean tryReserve(Changes c, Attr file, ContentChange change) {
+  public static boolean tryReserve(Changes c, Attr file, ContentChange change) {
     if (!c.has(OldLevel.ENTRY_BUDGET)) {
       return true;
     }
@@ -183,7 +185,7 @@ public final class ContentChanges {
   }
 
   /** The reply to the commit of one file, in the form that the sender's command expects. */
-  static MasterReply reply(Changes c, Kind kind, Attr attr, List<ChunkPlace> next) {
+  public static MasterReply reply(Changes c, Kind kind, Attr attr, List<ChunkPlace> next) {
     return switch (kind) {
       case COMMIT_FILES -> FilesCommitted.of(attr, new ExtentView(c).usage(attr), next);
       case COMMIT_EXTENTS -> new ExtentReply.Committed(attr, new ExtentView(c).usage(attr), next);

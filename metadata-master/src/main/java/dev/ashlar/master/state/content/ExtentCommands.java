@@ -2,9 +2,13 @@ package dev.ashlar.master.state.content;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import dev.ashlar.master.state.bucket.ObjectLocks;
 import dev.ashlar.master.state.extent.ExtentEditor;
-import dev.ashlar.master.state.extent.Relocation;
-import dev.ashlar.master.state.object.ObjectLocks;
+import dev.ashlar.master.state.extent.Staging;
+import dev.ashlar.master.state.file.LeaseTable;
+import dev.ashlar.master.state.protection.ProtectionGuard;
+import dev.ashlar.master.state.protection.StoreGuard;
+import dev.ashlar.master.state.quota.PendingCharges;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
 import dev.ashlar.master.state.table.ExtentRows.WriterPolicy;
@@ -12,9 +16,6 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.tree.PendingCharges;
-import dev.ashlar.master.state.tree.ProtectionGuard;
-import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.OutgrownPolicies;
 import dev.ashlar.protocol.message.Attr;

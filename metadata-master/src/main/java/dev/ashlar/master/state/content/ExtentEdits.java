@@ -2,6 +2,10 @@ package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.extent.Staging;
+import dev.ashlar.master.state.file.FileContents;
+import dev.ashlar.master.state.file.LeaseTable;
+import dev.ashlar.master.state.lease.Journals;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
@@ -29,7 +33,7 @@ import java.util.function.IntToLongFunction;
 /** Checks and applies the edits of a file's extent map that a command lists. */
 public final class ExtentEdits {
   /** The most {@link ExtentCommand.StageEdits} parts of one commit. */
-  static final int MAX_PARTS = 256;
+  public static final int MAX_PARTS = 256;
 
   private ExtentEdits() {}
 
@@ -38,7 +42,7 @@ public final class ExtentEdits {
    *
    * @param edits all edits of the change, which have been checked
    */
-  static void apply(
+  public static void apply(
       Changes c,
       InodeRow file,
       ContentChange change,
@@ -72,7 +76,7 @@ public final class ExtentEdits {
             : nextVersion(c, old, size, change.modifiedNs()));
   }
 
-  static ExtentRow extent(Edit edit, Map<Integer, ChunkRow> chunks) {
+  public static ExtentRow extent(Edit edit, Map<Integer, ChunkRow> chunks) {
     ChunkRow chunk = Objects.requireNonNull(chunks.get(edit.slot()));
     return ExtentRow.of(edit.offset(), edit.length(), chunk, edit.chunkOffset());
   }
@@ -81,7 +85,7 @@ public final class ExtentEdits {
    * The attributes after a commit or a fold. Journaled writes have been durable and visible since
    * their fsync, so they keep the ctime that the writer has reported since then.
    */
-  static Attr nextVersion(Changes c, Attr file, long size, long modifiedNs) {
+  public static Attr nextVersion(Changes c, Attr file, long size, long modifiedNs) {
     boolean folded = c.bytes(Table.WRITER_VERSIONS.key(file.inode())) != null;
     if (c.level() < OldLevel.NODE_QUERIES
         || modifiedNs == 0
@@ -98,7 +102,7 @@ public final class ExtentEdits {
   }
 
   /** Removes the staged parts of a commit, and returns them joined with its last one. */
-  static PendingEdits takeParts(Changes c, long inode, int parts, PendingEdits last) {
+  public static PendingEdits takeParts(Changes c, long inode, int parts, PendingEdits last) {
     List<CommittedChunk> chunks = new ArrayList<>();
     List<Edit> edits = new ArrayList<>();
     for (int i = 0; i <= parts; i++) {
@@ -114,7 +118,7 @@ public final class ExtentEdits {
     return new PendingEdits(chunks, edits);
   }
 
-  static void requireVersion(Tables t, Attr file, long base) {
+  public static void requireVersion(Tables t, Attr file, long base) {
     long written = Journals.writtenVersion(t, file);
     if (base != ExtentCommand.LATEST && (base < written || base > file.version())) {
       throw new Refusal(
@@ -128,13 +132,13 @@ public final class ExtentEdits {
   }
 
   /** A file may keep a size that its former policy allowed. */
-  static void requireSize(Attr file, long size) {
+  public static void requireSize(Attr file, long size) {
     if (size < 0 || size > file.size()) {
       FileContents.requireValidSize(size, Inodes.policy(file.policy()));
     }
   }
 
-  static void requireEdits(List<Edit> edits, Map<Integer, ChunkRow> chunks) {
+  public static void requireEdits(List<Edit> edits, Map<Integer, ChunkRow> chunks) {
     edits.forEach(edit -> requireEdit(edit, lengths(chunks)));
   }
 
@@ -145,14 +149,15 @@ public final class ExtentEdits {
     }
   }
 
-  static IntToLongFunction lengths(Map<Integer, ChunkRow> chunks) {
+  public static IntToLongFunction lengths(Map<Integer, ChunkRow> chunks) {
     return slot -> {
       ChunkRow chunk = chunks.get(slot);
       return chunk == null ? 0 : chunk.storedLength();
     };
   }
 
-  static void requireInside(IntToLongFunction chunkLengths, int slot, long offset, long length) {
+  public static void requireInside(
+      IntToLongFunction chunkLengths, int slot, long offset, long length) {
     if (offset < 0 || length < 1 || offset > chunkLengths.applyAsLong(slot) - length) {
       throw new Refusal(
           ErrorCode.INVALID,
@@ -165,12 +170,12 @@ public final class ExtentEdits {
     }
   }
 
-  static void requireCommandSize(List<CommittedChunk> chunks, List<?> ranges) {
+  public static void requireCommandSize(List<CommittedChunk> chunks, List<?> ranges) {
     requireCount(chunks.size(), ExtentCommand.MAX_CHUNKS, "chunks in one command");
     requireCount(ranges.size(), ExtentCommand.MAX_EDITS, "ranges in one command");
   }
 
-  static void requireCount(int count, int max, String items) {
+  public static void requireCount(int count, int max, String items) {
     if (count < 0 || count > max) {
       throw new Refusal(
           count < 0 ? ErrorCode.INVALID : ErrorCode.TOO_LARGE,
@@ -178,7 +183,7 @@ public final class ExtentEdits {
     }
   }
 
-  static PendingEdits part(Tables t, long inode, int number) {
+  public static PendingEdits part(Tables t, long inode, int number) {
     PendingEdits part = t.get(PendingEdits.class, Table.PENDING_EDITS.key(inode, number));
     if (part == null) {
       throw new Refusal(ErrorCode.INVALID, "Part " + number + " of the commit was not sent");

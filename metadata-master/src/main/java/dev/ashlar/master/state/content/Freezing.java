@@ -1,8 +1,11 @@
 package dev.ashlar.master.state.content;
 
+import dev.ashlar.master.state.attribute.Attributes;
 import dev.ashlar.master.state.extent.ExtentView;
-import dev.ashlar.master.state.namespace.Attributes;
-import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.master.state.file.DirectoryEntries;
+import dev.ashlar.master.state.file.LeaseTable;
+import dev.ashlar.master.state.lease.Journals;
+import dev.ashlar.master.state.snapshot.SnapshotFence;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.ExtentRows.MapTotals;
@@ -12,7 +15,6 @@ import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.UsageLedger;
-import dev.ashlar.master.state.tree.SnapshotFence;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;

@@ -1,8 +1,12 @@
 package dev.ashlar.master.state.content;
 
-import dev.ashlar.master.state.JournalLogCommand;
-import dev.ashlar.master.state.content.Journals.JournalRow;
-import dev.ashlar.master.state.posix.ChangeLog;
+import dev.ashlar.master.state.extent.Staging;
+import dev.ashlar.master.state.file.LeaseTable;
+import dev.ashlar.master.state.lease.ChangeLog;
+import dev.ashlar.master.state.lease.Journals;
+import dev.ashlar.master.state.lease.Journals.JournalRow;
+import dev.ashlar.master.state.log.JournalLogCommand;
+import dev.ashlar.master.state.quota.Quotas;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.Inodes;
@@ -10,7 +14,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.JournalFormat;

@@ -1,6 +1,6 @@
 package dev.ashlar.master.state.content;
 
-import dev.ashlar.master.state.ContentLogCommand;
+import dev.ashlar.master.state.log.ContentLogCommand;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Inodes;

@@ -1,11 +1,14 @@
 package dev.ashlar.master.state.content;
 
+import dev.ashlar.master.state.file.FileContents;
+import dev.ashlar.master.state.file.LeaseTable;
+import dev.ashlar.master.state.lease.Holds;
+import dev.ashlar.master.state.quota.QuotaTable;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.QuotaTable;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;

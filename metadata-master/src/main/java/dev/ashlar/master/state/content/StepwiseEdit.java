@@ -1,13 +1,17 @@
 package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.access.CommandGuard;
+import dev.ashlar.master.state.attribute.Attributes;
 import dev.ashlar.master.state.extent.ChunkHolder;
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.extent.Staging;
 import dev.ashlar.master.state.extent.VersionScan;
-import dev.ashlar.master.state.namespace.Attributes;
-import dev.ashlar.master.state.namespace.DirectoryEntries;
-import dev.ashlar.master.state.posix.ChangeLog;
+import dev.ashlar.master.state.file.DirectoryEntries;
+import dev.ashlar.master.state.file.FileContents;
+import dev.ashlar.master.state.file.LeaseTable;
+import dev.ashlar.master.state.lease.ChangeLog;
+import dev.ashlar.master.state.lease.Journals;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Continuation.ContentChange;
@@ -95,7 +99,7 @@ public final class StepwiseEdit {
     return true;
   }
 
-  static void start(Changes c, ContentChange change, long source, long sourceVersion) {
+  public static void start(Changes c, ContentChange change, long source, long sourceVersion) {
     c.put(Table.EDITED_FILES.key(change.inode()), new byte[0]);
     c.put(Table.PINNED_MAPS.key(source, change.inode()), new byte[0]);
     c.continueLater(

@@ -1,9 +1,12 @@
 package dev.ashlar.master.state.content;
 
-import dev.ashlar.master.state.object.Drafts;
-import dev.ashlar.master.state.object.FileVersion;
-import dev.ashlar.master.state.object.VersionChain;
-import dev.ashlar.master.state.object.VersionedKey;
+import dev.ashlar.master.state.bucket.Drafts;
+import dev.ashlar.master.state.bucket.VersionChain;
+import dev.ashlar.master.state.bucket.VersionedKey;
+import dev.ashlar.master.state.file.LeaseTable;
+import dev.ashlar.master.state.lease.Journals;
+import dev.ashlar.master.state.protection.ProtectionGuard;
+import dev.ashlar.master.state.protection.StoreGuard;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -12,8 +15,7 @@ import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
-import dev.ashlar.master.state.tree.ProtectionGuard;
-import dev.ashlar.master.state.tree.StoreGuard;
+import dev.ashlar.master.state.version.FileVersion;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
@@ -25,7 +27,7 @@ public record WriteAdmission(Changes c) {
   /** The most hard links of a file that are searched for a name in a bucket. */
   private static final int MAX_LINKS = 64;
 
-  void requireFree(long inode) {
+  public void requireFree(long inode) {
     ProtectionGuard.requireUnlocked(c, inode);
     requireWritable(inode);
     LeaseRow held = c.lease(inode);

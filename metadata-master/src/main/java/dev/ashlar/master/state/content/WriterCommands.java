@@ -1,6 +1,11 @@
 package dev.ashlar.master.state.content;
 
-import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.master.state.extent.Staging;
+import dev.ashlar.master.state.file.DirectoryEntries;
+import dev.ashlar.master.state.file.FileContents;
+import dev.ashlar.master.state.file.LeaseTable;
+import dev.ashlar.master.state.protection.ProtectionGuard;
+import dev.ashlar.master.state.quota.PendingCharges;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.Inodes;
@@ -8,8 +13,6 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.tree.PendingCharges;
-import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attrs;

@@ -1,4 +1,4 @@
-/** Commands on file content: leases, chunk allocation and commits. */
+/** Commands on file content: staging, naming, editing, cloning, journals and lost blocks. */
 @NullMarked
 package dev.ashlar.master.state.content;
 

@@ -34,7 +34,7 @@ public record ExtentTable(Changes c, long inode) {
     return map != null ? map : FileMap.empty(Inodes.existing(c, inode).attr().version());
   }
 
-  @Nullable ExtentRow find(long end, long died) {
+  public @Nullable ExtentRow find(long end, long died) {
     return c.get(ExtentRow.class, key(inode, end, died));
   }
 
@@ -63,7 +63,7 @@ public record ExtentTable(Changes c, long inode) {
                 empty.totals().count(c.policyOf(extent.group()), extent.length(), 0, 1)));
   }
 
-  void remove(ExtentRow extent) {
+  public void remove(ExtentRow extent) {
     c.delete(key(inode, extent.end(), extent.died()));
     c.delete(referenceKey(extent));
     count(extent, -1);
@@ -78,7 +78,7 @@ public record ExtentTable(Changes c, long inode) {
   }
 
   /** Adds a current extent, joined with the neighbours that continue it in the same chunk. */
-  void addMerged(ExtentRow extent) {
+  public void addMerged(ExtentRow extent) {
     ExtentRow merged = extent;
     ExtentRow left = find(extent.offset(), 0);
     if (left != null && left.continuesIn(merged)) {

@@ -134,7 +134,7 @@ public record Reclamation(Changes c) {
   }
 
   /** Removes the origin of a file if it has one, and queues its extents for reclamation. */
-  public static void releaseOrigin(Changes c, long file) {
+  static void releaseOrigin(Changes c, long file) {
     Origin origin = Origin.of(c, file);
     if (origin != null) {
       c.delete(Table.ORIGINS.key(file));

@@ -1,7 +1,7 @@
 package dev.ashlar.master.state.migration;
 
-import dev.ashlar.master.state.content.LeaseTable;
 import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.file.LeaseTable;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;

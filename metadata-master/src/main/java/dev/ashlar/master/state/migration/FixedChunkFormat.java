@@ -1,6 +1,6 @@
 package dev.ashlar.master.state.migration;
 
-import dev.ashlar.master.state.content.FileContents;
+import dev.ashlar.master.state.file.FileContents;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Inodes;

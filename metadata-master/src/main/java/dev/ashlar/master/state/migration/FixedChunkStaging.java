@@ -1,7 +1,7 @@
 package dev.ashlar.master.state.migration;
 
-import dev.ashlar.master.state.content.LeaseTable;
-import dev.ashlar.master.state.content.Staging;
+import dev.ashlar.master.state.extent.Staging;
+import dev.ashlar.master.state.file.LeaseTable;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Inodes;

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.migration;
 
+import dev.ashlar.master.state.protection.ReplicaRoles;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.OldLevel;
@@ -8,7 +9,6 @@ import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.ReplicaRow;
 import dev.ashlar.master.state.table.ReplicaRow.Subject;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.ReplicaRoles;
 import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import java.util.HashMap;

@@ -1,7 +1,7 @@
 package dev.ashlar.master.state.migration;
 
-import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;

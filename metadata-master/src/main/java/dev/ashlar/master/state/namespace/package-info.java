@@ -1,4 +1,4 @@
-/** Commands on names, directories and attributes. */
+/** The commands on names. */
 @NullMarked
 package dev.ashlar.master.state.namespace;
 

@@ -1,7 +1,8 @@
 package dev.ashlar.master.state.object;
 
-import dev.ashlar.master.state.content.Journals;
-import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.master.state.bucket.KeyPath;
+import dev.ashlar.master.state.file.DirectoryEntries;
+import dev.ashlar.master.state.lease.Journals;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.OldLevel;

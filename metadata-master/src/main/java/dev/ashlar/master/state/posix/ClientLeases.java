@@ -1,12 +1,14 @@
 package dev.ashlar.master.state.posix;
 
+import dev.ashlar.master.state.lease.ChangeLog;
+import dev.ashlar.master.state.lease.LockTable;
+import dev.ashlar.master.state.snapshot.ProtectionCommands;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.ProtectionCommands;
 import dev.ashlar.protocol.ErrorCode;
 
 /**
@@ -35,7 +37,7 @@ public final class ClientLeases {
     }
   }
 
-  static Refusal ended(long epoch) {
+  public static Refusal ended(long epoch) {
     return new Refusal(
         ErrorCode.LEASE_LOST,
         "Client lease " + epoch + " has ended, and with it the client's locks");

@@ -1,13 +1,13 @@
 package dev.ashlar.master.state.posix;
 
-import dev.ashlar.master.state.namespace.Attributes;
-import dev.ashlar.master.state.object.BucketTable;
-import dev.ashlar.master.state.object.ObjectWrite;
-import dev.ashlar.master.state.object.VersionChain;
-import dev.ashlar.master.state.object.VersionPlace;
+import dev.ashlar.master.state.attribute.Attributes;
+import dev.ashlar.master.state.bucket.BucketTable;
+import dev.ashlar.master.state.bucket.VersionChain;
+import dev.ashlar.master.state.bucket.VersionPlace;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.version.ObjectWrite;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;

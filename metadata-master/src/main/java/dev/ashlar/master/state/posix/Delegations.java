@@ -1,18 +1,19 @@
 package dev.ashlar.master.state.posix;
 
-import dev.ashlar.master.state.PosixLogCommand;
-import dev.ashlar.master.state.content.Holds;
-import dev.ashlar.master.state.namespace.Acls;
-import dev.ashlar.master.state.namespace.Directories;
+import dev.ashlar.master.state.attribute.Acls;
+import dev.ashlar.master.state.bucket.VersionedKey;
+import dev.ashlar.master.state.file.Directories;
+import dev.ashlar.master.state.lease.DelegationTable;
+import dev.ashlar.master.state.lease.Holds;
+import dev.ashlar.master.state.log.PosixLogCommand;
 import dev.ashlar.master.state.namespace.Namespace;
-import dev.ashlar.master.state.object.VersionedKey;
+import dev.ashlar.master.state.quota.QuotaTable;
+import dev.ashlar.master.state.snapshot.SnapshotFence;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.QuotaTable;
-import dev.ashlar.master.state.tree.SnapshotFence;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;

@@ -1,12 +1,12 @@
 package dev.ashlar.master.state.posix;
 
 import dev.ashlar.master.state.access.Grants;
-import dev.ashlar.master.state.content.FileContents;
-import dev.ashlar.master.state.content.Holds;
-import dev.ashlar.master.state.content.Holds.HoldRow;
-import dev.ashlar.master.state.content.LeaseTable;
+import dev.ashlar.master.state.bucket.Drafts;
 import dev.ashlar.master.state.content.WriteAdmission;
-import dev.ashlar.master.state.object.Drafts;
+import dev.ashlar.master.state.file.FileContents;
+import dev.ashlar.master.state.file.LeaseTable;
+import dev.ashlar.master.state.lease.Holds;
+import dev.ashlar.master.state.lease.Holds.HoldRow;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;

@@ -1,8 +1,10 @@
 package dev.ashlar.master.state.posix;
 
-import dev.ashlar.master.state.PosixLogCommand;
-import dev.ashlar.master.state.content.Holds;
-import dev.ashlar.master.state.content.LeaseTable;
+import dev.ashlar.master.state.file.LeaseTable;
+import dev.ashlar.master.state.lease.GraceTable;
+import dev.ashlar.master.state.lease.Holds;
+import dev.ashlar.master.state.lease.LockTable;
+import dev.ashlar.master.state.log.PosixLogCommand;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;

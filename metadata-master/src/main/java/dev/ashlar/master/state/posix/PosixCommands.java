@@ -1,13 +1,14 @@
 package dev.ashlar.master.state.posix;
 
-import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.attribute.Acls;
 import dev.ashlar.master.state.content.WriterCommands;
-import dev.ashlar.master.state.namespace.Acls;
+import dev.ashlar.master.state.lease.Holds;
+import dev.ashlar.master.state.lease.LockTable;
 import dev.ashlar.master.state.namespace.Namespace;
+import dev.ashlar.master.state.quota.PendingCharges;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;

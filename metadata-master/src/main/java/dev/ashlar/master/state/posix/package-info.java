@@ -1,4 +1,4 @@
-/** Replicated state for POSIX clients: client leases, file locks and the change log. */
+/** The commands of mounts: client leases, open files, locks and delegations. */
 @NullMarked
 package dev.ashlar.master.state.posix;
 

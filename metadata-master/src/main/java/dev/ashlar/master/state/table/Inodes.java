@@ -10,7 +10,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.SnapshotIds;
-import dev.ashlar.protocol.internal.names.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.ErrorReply;

@@ -9,7 +9,7 @@ import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.util.HashMap;
@@ -138,7 +138,7 @@ public abstract sealed class RowChanges extends Tables permits Changes {
   }
 
   /** The reply to store for a refused command. Entries below level 5 stored no reason. */
-  public Failure reply(Refusal refusal) {
+  public ErrorReply reply(Refusal refusal) {
     return has(OldLevel.ERROR_REASONS) ? refusal.reply() : refusal.reply().withoutReason();
   }
 

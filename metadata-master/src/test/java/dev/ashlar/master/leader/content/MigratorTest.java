@@ -7,10 +7,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.server.LocalReplicator;
-import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.RecordedLog;
+import dev.ashlar.master.state.log.ContentLogCommand;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.migration.Migration;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.UsageLedger;

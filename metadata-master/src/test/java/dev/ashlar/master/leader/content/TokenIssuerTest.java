@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
-import dev.ashlar.master.state.Tokens;
+import dev.ashlar.master.state.cluster.Tokens;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;

@@ -6,8 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.server.LocalReplicator;
-import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.NamespaceQueries;
+import dev.ashlar.master.state.log.LogCommand;
+import dev.ashlar.master.state.lookup.NamespaceQueries;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;

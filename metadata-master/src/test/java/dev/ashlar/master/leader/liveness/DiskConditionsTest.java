@@ -5,14 +5,15 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.config.Timing;
 import dev.ashlar.master.health.DiskChecks;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.server.FakeServer;
-import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;

@@ -3,8 +3,8 @@ package dev.ashlar.master.leader.liveness;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;

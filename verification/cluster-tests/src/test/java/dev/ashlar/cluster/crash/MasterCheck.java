@@ -4,8 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.cluster.crash.MasterStates.State;
-import dev.ashlar.master.server.MasterConfig;
-import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterConfig.Peer;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;

@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.cluster.crash.MasterStates.State;
-import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterConfig.Peer;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.faultfs.FaultFs;
 import dev.ashlar.torture.faultfs.Recording;

@@ -2,9 +2,9 @@ package dev.ashlar.cluster.crash;
 
 import static dev.ashlar.testing.Records.with;
 
+import dev.ashlar.master.config.MasterConfig;
+import dev.ashlar.master.config.MasterConfig.Peer;
 import dev.ashlar.master.raft.RaftSettings;
-import dev.ashlar.master.server.MasterConfig;
-import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.testing.JavaProcess;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -3,7 +3,7 @@ package dev.ashlar.cluster.crash;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterConfig.Peer;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import dev.ashlar.torture.faultfs.Fault;

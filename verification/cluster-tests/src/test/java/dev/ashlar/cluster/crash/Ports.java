@@ -2,7 +2,7 @@ package dev.ashlar.cluster.crash;
 
 import static dev.ashlar.testing.Ports.free;
 
-import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterConfig.Peer;
 import java.io.IOException;
 
 /** Addresses for masters. */

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.cluster.crash.MasterStates.State;
-import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.master.config.MasterConfig.Peer;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
