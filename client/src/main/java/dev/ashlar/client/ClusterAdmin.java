@@ -10,6 +10,7 @@ import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.Release;
 import dev.ashlar.protocol.access.RevocationFeed;
 import dev.ashlar.protocol.internal.process.ClientProcess;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
@@ -186,21 +187,17 @@ public final class ClusterAdmin {
     return masters.query(new ScrubRequest.GetProgress(), ScrubReply.Status.class);
   }
 
-  /**
-   * Runs an administrative action (see {@link MasterRequest.Administer}) and returns the leader's
-   * message.
-   */
-  public String administer(String action, List<String> arguments) throws AshlarException {
-    return administer(action, arguments, _ -> {});
+  /** Changes a server, a disk or the masters, and returns the leader's message. */
+  public String administer(AdminRequest request) throws AshlarException {
+    return administer(request, _ -> {});
   }
 
   /**
-   * Like {@link #administer(String, List)}. While the action copies a master's store, {@code
+   * Like {@link #administer(AdminRequest)}. While the action copies a master's store, {@code
    * progress} receives a line for the operator every few seconds.
    */
-  public String administer(String action, List<String> arguments, Consumer<String> progress)
-      throws AshlarException {
-    return masters.administer(new MasterRequest.Administer(action, arguments), progress);
+  public String administer(AdminRequest request, Consumer<String> progress) throws AshlarException {
+    return masters.administer(request, progress);
   }
 
   /** The cluster's feature level and the progress of its migration. */
@@ -282,7 +279,8 @@ public final class ClusterAdmin {
    * restore is the first backup, and has no id or inode.
    */
   public RecoveryReply.Protection protection() throws AshlarException {
-    RecoveryReply.Protection stored = storedProtection();
+    RecoveryReply.Protection stored =
+        recovery(new RecoveryRequest.GetProtection(), RecoveryReply.Protection.class);
     RecoveryReply.Archive archive = archive();
     RecoveryReply.BackupInfo state = archive.state();
     if (state == null) {
@@ -301,15 +299,6 @@ public final class ClusterAdmin {
   /** The archive of the metadata on the disks. */
   public RecoveryReply.Archive archive() throws AshlarException {
     return recovery(new RecoveryRequest.GetArchive(), RecoveryReply.Archive.class);
-  }
-
-  RecoveryReply.Protection storedProtection() throws AshlarException {
-    return recovery(new RecoveryRequest.GetProtection(), RecoveryReply.Protection.class);
-  }
-
-  /** The copies of the metadata on the disks, for Ashlar's own programs. */
-  public DiskBackups diskBackups() {
-    return new DiskBackups(services, this);
   }
 
   /** A page of files with the chunks they refer to. */

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.FeatureRequest;
@@ -249,7 +250,8 @@ class SessionTest {
         };
     try (AshlarFileSystem fs =
         AshlarFileSystem.connect(config, new StillWorld(), masters, masters)) {
-      assertThrows(AshlarException.class, () -> fs.admin().administer("snapshot", List.of()));
+      assertThrows(
+          AshlarException.class, () -> fs.admin().administer(new AdminRequest.WriteSnapshot()));
     }
     assertEquals(List.of(Duration.ofMinutes(3)), List.copyOf(timeouts));
   }

@@ -5,7 +5,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
-import java.util.Optional;
 
 /** Waits for the leader's work on the archive of the metadata. */
 public record ArchiveWaits(ClusterAdmin admin) {
@@ -14,14 +13,14 @@ public record ArchiveWaits(ClusterAdmin admin) {
   /**
    * Waits until the disks have every change that was made before this call.
    *
-   * @return their state; empty if the cluster keeps no archive
+   * @return their state
    */
-  public Optional<RecoveryReply.BackupInfo> awaitCurrent() throws AshlarException {
+  public RecoveryReply.BackupInfo awaitCurrent() throws AshlarException {
     RecoveryReply.Archive archive = admin.archive();
     for (long index = archive.appliedIndex(); archive.enabled(); archive = next()) {
       RecoveryReply.BackupInfo state = archive.state();
       if (state != null && state.index() >= index) {
-        return Optional.of(state);
+        return state;
       }
       if (!archive.problem().isEmpty()) {
         throw new AshlarException(
@@ -36,19 +35,16 @@ public record ArchiveWaits(ClusterAdmin admin) {
         throw new AshlarException(ErrorCode.PERMISSION, holdReason);
       }
     }
-    return Optional.empty();
+    throw new AshlarException(
+        ErrorCode.NOT_FOUND,
+        "This cluster keeps no archive of its metadata on the disks: name a FILE");
   }
 
   /**
    * Has the leader restore the archive and compare it, and returns the state that it has tested.
    */
   public RecoveryReply.BackupInfo test() throws AshlarException {
-    RecoveryReply.BackupInfo state =
-        awaitCurrent()
-            .orElseThrow(() ->
-                new AshlarException(
-                    ErrorCode.NOT_FOUND,
-                    "This cluster keeps no archive of its metadata on the disks: give the FILE of a backup"));
+    RecoveryReply.BackupInfo state = awaitCurrent();
     RecoveryReply.Archive before =
         admin.recovery(new RecoveryRequest.TestArchive(), RecoveryReply.Archive.class);
     RecoveryReply.Archive archive = before;

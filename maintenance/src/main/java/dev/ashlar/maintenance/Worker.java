@@ -106,7 +106,7 @@ public final class Worker implements AutoCloseable {
                 .filter(slot -> slot.assigned.getAsBoolean())
                 .map(slot -> slot.runner.report())
                 .toList();
-        CheckIn request = new CheckIn(settings.master, jobs, 0);
+        CheckIn request = new CheckIn(settings.master, jobs);
         assign(files.admin().monitor(request, Assignment.class), askedNs);
         checkInBugs.reset();
         Thread.sleep(CHECK_IN_INTERVAL);

@@ -204,16 +204,8 @@ final class ChunkHandler implements RpcHandler {
     ServedDisk disk = disks.inService(message.disk());
     switch (message) {
       case ManifestRequest.ReadManifest _ ->
-          request.reply(new ChunkReply.Manifest(disk.manifest().read()));
-      case ManifestRequest.WriteManifest m -> {
-        disk.manifest().write(m.manifest().cluster(), m.manifest());
-        request.reply(new ChunkReply.Manifest(null));
-      }
-      case ManifestRequest.ReadNotes _ -> request.reply(new ChunkReply.Notes(disk.notes().read()));
-      case ManifestRequest.WriteNotes m -> {
-        disk.notes().write(m.notes().cluster(), m.notes());
-        request.reply(new ChunkReply.Notes(null));
-      }
+          request.reply(new ChunkReply.Manifest(disk.manifest()));
+      case ManifestRequest.ReadNotes _ -> request.reply(new ChunkReply.Notes(disk.notes()));
       case ManifestRequest.ReadBackupBlock m -> reads.readBackup(request, m, disk);
     }
   }

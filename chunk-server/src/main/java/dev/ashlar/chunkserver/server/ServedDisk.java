@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.chunkserver.migration.OldRecoveryFiles;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.directory.DiskDirectory;
@@ -17,6 +18,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,10 +44,6 @@ final class ServedDisk {
   private volatile byte[] stamp = new byte[0];
 
   private final ScrubStatus scrub = new ScrubStatus();
-  private final RecordFile<BackupManifest> manifest =
-      new RecordFile<>(this, DiskDirectory.MANIFEST, BackupManifest.class);
-  private final RecordFile<RecoveryNotes> notes =
-      new RecordFile<>(this, "metadata.notes", RecoveryNotes.class);
   private final Set<BlockKey> damage = ConcurrentHashMap.newKeySet();
 
   ServedDisk(DiskDir dir, BlockStore store, WriteAdmissionQueue writeQueue) {
@@ -159,17 +157,19 @@ final class ServedDisk {
     return scrub;
   }
 
-  RecordFile<BackupManifest> manifest() {
-    return manifest;
+  /** Where an old release has stored its backups of the metadata. It blocks. */
+  @Nullable BackupManifest manifest() {
+    return OldRecoveryFiles.read(path().resolve(DiskDirectory.MANIFEST), BackupManifest.class);
   }
 
-  RecordFile<RecoveryNotes> notes() {
-    return notes;
+  /** The changes that an old release has noted since such a backup. It blocks. */
+  @Nullable RecoveryNotes notes() {
+    return OldRecoveryFiles.read(path().resolve(DiskDirectory.NOTES), RecoveryNotes.class);
   }
 
   /** Refuses a read that would need a token. */
   void requireBackupChunk(long chunk) throws AshlarException {
-    BackupManifest stored = manifest.read();
+    BackupManifest stored = manifest();
     if (stored == null || !stored.lists(chunk)) {
       throw new AshlarException(
           ErrorCode.NOT_FOUND,

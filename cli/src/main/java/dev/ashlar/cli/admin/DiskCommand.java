@@ -9,6 +9,7 @@ import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.internal.disk.DiskDetails;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MonitorReply.Ssds;
 import java.util.List;
@@ -152,5 +153,11 @@ public final class DiskCommand extends LifecycleCommand {
   private static boolean isAt(Inventory.Disk disk, String target) {
     String location = disk.server() + ":" + disk.path();
     return target.equals(location) || target.equals(location + "/");
+  }
+
+  @Override
+  AdminRequest request(String change, String disk, Invocation in, ClusterAdmin admin) {
+    return new AdminRequest.ChangeDisk(
+        AdminRequest.DiskChange.valueOf(change), disk, in.has("force"));
   }
 }

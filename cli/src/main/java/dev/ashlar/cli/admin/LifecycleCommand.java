@@ -12,12 +12,12 @@ import dev.ashlar.cli.output.TextTable;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.Inventory;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
@@ -28,7 +28,6 @@ import org.apache.commons.cli.Option;
 
 /** Base of {@code ashlar server} and {@code ashlar disk}: lists, changes state, awaits drains. */
 abstract class LifecycleCommand extends CompoundCommand {
-  private static final Duration DEFAULT_MAINTENANCE = Duration.ofHours(1);
 
   static final Option FORCE =
       CommandOptions.flag("force", "skip the safety checks, even if data becomes unreadable");
@@ -45,6 +44,12 @@ abstract class LifecycleCommand extends CompoundCommand {
   /** The drain of the server or disk that the operator named, if there is one. */
   abstract Optional<Inventory.Drain> drainOf(Inventory inventory, String target)
       throws AshlarException;
+
+  /**
+   * @param change the action's name in capitals
+   */
+  abstract AdminRequest request(String change, String target, Invocation in, ClusterAdmin admin)
+      throws UsageException, AshlarException;
 
   /** Translates the operand of an action into a name that the masters understand. */
   String resolve(String operand, ClusterAdmin admin) throws AshlarException {
@@ -84,21 +89,12 @@ abstract class LifecycleCommand extends CompoundCommand {
       throws UsageException, IOException, InterruptedException {
 
     Duration timeout = in.duration("timeout", ChronoUnit.FOREVER.getDuration());
-    Duration maintenance = in.duration("for", DEFAULT_MAINTENANCE);
     try (Connection connection = Connection.open(in)) {
       String target = resolve(in.operands().getFirst(), connection.fs().admin());
-      List<String> arguments = new ArrayList<>(List.of(target));
-      if (action.equals("maintenance")) {
-        long leftMs = in.has("for") ? 0 : maintenanceLeftMs(connection, target);
-        arguments.add(Long.toString(Math.max(leftMs, maintenance.toMillis())));
-      }
-      if (in.has("force")) {
-        arguments.add("force");
-      }
       connection
           .fs()
           .admin()
-          .administer(name() + "-" + action, arguments)
+          .administer(request(action.toUpperCase(Locale.ROOT), target, in, connection.fs().admin()))
           .lines()
           .forEach(line -> printLine(in, line));
       if (in.has("wait") || in.has("timeout")) {
@@ -109,14 +105,6 @@ abstract class LifecycleCommand extends CompoundCommand {
             line -> printLine(in, line));
       }
     }
-  }
-
-  /** The remaining maintenance time. Without --for, a repeated command must not shorten it. */
-  private static long maintenanceLeftMs(Connection connection, String server) throws IOException {
-    return connection.fs().admin().inventory().servers().stream()
-        .filter(known -> known.name().equals(server))
-        .mapToLong(Inventory.Server::maintenanceLeftMs)
-        .sum();
   }
 
   static void printTable(Invocation in, List<String> columns, Stream<List<String>> rows) {

@@ -8,10 +8,12 @@ import dev.ashlar.cli.output.JsonOutput;
 import dev.ashlar.cli.output.ProgressNotice;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.status.StatusPage;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Function;
 
 /** {@code ashlar masters}: changes Raft membership, transfers leadership, or takes a snapshot. */
 public final class MastersCommand extends ActionCommand {
@@ -47,17 +49,23 @@ public final class MastersCommand extends ActionCommand {
         Action.of(
             "add NAME RAFT-ADDRESS CLIENT-ADDRESS",
             "add a master that is already running with --join",
-            request("add-master")),
-        Action.of("remove NAME", "remove a master permanently", request("remove-master")),
+            request(x -> new AdminRequest.AddMaster(x.get(0), x.get(1), x.get(2)))),
+        Action.of(
+            "remove NAME",
+            "remove a master permanently",
+            request(x -> new AdminRequest.RemoveMaster(x.getFirst()))),
         Action.of(
             "replace OLD NEW RAFT-ADDRESS CLIENT-ADDRESS",
             "replace a lost master with a new one that is running with --join",
-            request("replace-master")),
-        Action.of("transfer NAME", "make this master the leader", request("transfer")),
+            request(x -> new AdminRequest.ReplaceMaster(x.get(0), x.get(1), x.get(2), x.get(3)))),
+        Action.of(
+            "transfer NAME",
+            "make this master the leader",
+            request(x -> new AdminRequest.TransferLeadership(x.getFirst()))),
         Action.of(
             "snapshot",
             "write a Raft snapshot, so that old log files can be deleted",
-            request("snapshot")));
+            request(_ -> new AdminRequest.WriteSnapshot())));
   }
 
   private static void list(Invocation in) throws UsageException, IOException {
@@ -72,14 +80,14 @@ public final class MastersCommand extends ActionCommand {
     }
   }
 
-  private static Action.Task request(String name) {
+  private static Action.Task request(Function<List<String>, AdminRequest> ofOperands) {
     return in -> {
       try (Connection connection = Connection.open(in, MASTER_DEADLINE)) {
         String outcome =
             connection
                 .fs()
                 .admin()
-                .administer(name, in.operands(), new ProgressNotice(in.terminal()));
+                .administer(ofOperands.apply(in.operands()), new ProgressNotice(in.terminal()));
         in.terminal().out().println(outcome);
       }
     };

@@ -5,7 +5,10 @@ import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.UsageException;
 import dev.ashlar.client.ClusterAdmin;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.Inventory;
 import java.time.Duration;
 import java.util.List;
@@ -13,6 +16,8 @@ import java.util.Optional;
 
 /** server: lists chunk servers and takes them out of service. */
 public final class ServerCommand extends LifecycleCommand {
+  private static final Duration DEFAULT_MAINTENANCE = Duration.ofHours(1);
+
   public ServerCommand() {
     super(
         "server",
@@ -84,5 +89,25 @@ public final class ServerCommand extends LifecycleCommand {
         .filter(s -> s.name().equals(target))
         .findFirst()
         .map(Inventory.Server::drain);
+  }
+
+  @Override
+  AdminRequest request(String action, String server, Invocation in, ClusterAdmin admin)
+      throws UsageException, AshlarException {
+    var change = AdminRequest.ServerChange.valueOf(action);
+    long maintenanceMs = 0;
+    if (change == AdminRequest.ServerChange.MAINTENANCE) {
+      long leftMs = in.has("for") ? 0 : maintenanceLeftMs(admin, server);
+      maintenanceMs = Math.max(leftMs, in.duration("for", DEFAULT_MAINTENANCE).toMillis());
+    }
+    return new AdminRequest.ChangeServer(change, server, in.has("force"), maintenanceMs, null);
+  }
+
+  /** The remaining maintenance time. Without --for, a repeated command must not shorten it. */
+  private static long maintenanceLeftMs(ClusterAdmin admin, String server) throws AshlarException {
+    return admin.inventory().servers().stream()
+        .filter(known -> known.name().equals(server))
+        .mapToLong(Inventory.Server::maintenanceLeftMs)
+        .sum();
   }
 }

@@ -20,6 +20,7 @@ import dev.ashlar.client.policy.DefaultPolicyChanges;
 import dev.ashlar.client.policy.PolicyCheck;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.text.ShellWords;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -139,7 +140,8 @@ public final class PolicyCommand extends ActionCommand {
       if (in.has("reencode")) {
         new DefaultPolicyChanges(connection.fs()).announce(policy);
       }
-      String outcome = connection.fs().admin().administer("default-policy", List.of(policy));
+      String outcome =
+          connection.fs().admin().administer(new AdminRequest.SetDefaultPolicy(policy));
       if (in.has("json")) {
         out.println(Json.pretty(Map.of("policy", policy)));
         return;

@@ -6,7 +6,6 @@ import dev.ashlar.protocol.internal.event.EventFilter;
 import dev.ashlar.protocol.internal.event.HistoryEntry;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest.FindEvents;
-import dev.ashlar.protocol.message.AlertRequest.ListEvents;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -22,10 +21,10 @@ public final class EventSearch {
     List<HistoryEntry> found = new ArrayList<>();
     long position = before;
     while (found.size() < limit) {
-      var request = new FindEvents(filter, position, ListEvents.MAX_LIMIT);
+      var request = new FindEvents(filter, position, FindEvents.MAX_LIMIT);
       List<HistoryEntry> page = admin.monitor(request, AlertReply.FoundEvents.class).entries();
       page.stream().limit(limit - found.size()).forEach(found::add);
-      if (page.size() < ListEvents.MAX_LIMIT) {
+      if (page.size() < FindEvents.MAX_LIMIT) {
         break;
       }
       position = page.getLast().event().id();

@@ -19,7 +19,6 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.host.server.ChunkServerCommand;
 import dev.ashlar.maintenance.ArchiveWaits;
-import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.master.backup.BackupFile;
 import dev.ashlar.master.backup.RecoveredState;
 import dev.ashlar.master.backup.RestoredDirectory;
@@ -38,7 +37,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import org.apache.commons.cli.Option;
 
 /** metadata: backup and restore of the masters' state. */
@@ -176,10 +174,8 @@ public final class MetadataCommand extends CompoundCommand {
     PrintStream out = in.terminal().out();
     try (Connection connection = Connection.open(in)) {
       ClusterAdmin admin = connection.fs().admin();
-      Optional<BackupInfo> archived =
-          file == null ? new ArchiveWaits(admin).awaitCurrent() : Optional.empty();
-      if (archived.isPresent()) {
-        out.println("Backed up " + RecoverySurvey.describe(archived.get()));
+      if (file == null) {
+        out.println("Backed up " + RecoverySurvey.describe(new ArchiveWaits(admin).awaitCurrent()));
         out.println(
             "The archive on the disks follows every change within seconds, and needs no pin.");
         return;
@@ -187,10 +183,7 @@ public final class MetadataCommand extends CompoundCommand {
       long id = new SecureRandom().nextLong();
       BackupInfo info;
       try (Progress progress = Progress.start("metadata", in.terminal())) {
-        info =
-            file == null
-                ? StoredBackup.take(admin, id, pin, progress::warn, progress::bytes)
-                : write(connection.fs(), id, file, pin, progress);
+        info = write(connection.fs(), id, file, pin, progress);
       }
       out.println("Backed up " + RecoverySurvey.describe(info));
       out.println(

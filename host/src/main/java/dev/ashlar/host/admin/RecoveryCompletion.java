@@ -2,14 +2,12 @@ package dev.ashlar.host.admin;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
-import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.fsck.RollbackFindings;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.host.previous.PreviousRelease;
 import dev.ashlar.maintenance.ArchiveWaits;
-import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
@@ -19,7 +17,6 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import java.io.IOException;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
 
@@ -151,17 +148,9 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
   /** Waits for the archive of the new timeline, because a purge deletes what it came from. */
   private void replaceRecoveredBackup() throws IOException {
     RecoveryReply.State state = state();
-    try (Progress progress = Progress.start("metadata", terminal)) {
-      if (state.retaining()
-          && state.holdReason().isEmpty()
-          && new ArchiveWaits(fs.admin()).awaitCurrent().isEmpty()) {
-        var _ =
-            StoredBackup.take(
-                fs.admin(),
-                new SecureRandom().nextLong(),
-                RecoveryRequest.PinBackup.DEFAULT,
-                progress::warn,
-                progress::bytes);
+    try {
+      if (state.retaining() && state.holdReason().isEmpty()) {
+        var _ = new ArchiveWaits(fs.admin()).awaitCurrent();
       }
     } catch (AshlarException e) {
       terminal

@@ -141,7 +141,7 @@ public final class ClusterCommand extends CompoundCommand {
   /** A stop must also work when the cluster is too full or too degraded for a backup. */
   private static void backUp(Cluster cluster) {
     try {
-      cluster.masters().backUp(cluster::warn);
+      cluster.masters().awaitArchive();
     } catch (IOException e) {
       cluster.warn("There is no new backup: " + Program.explain(e));
     }

@@ -6,6 +6,7 @@ import dev.ashlar.cli.admin.Drains;
 import dev.ashlar.host.admin.SecurityCommand;
 import dev.ashlar.host.previous.PreviousRelease;
 import dev.ashlar.host.setup.membership.Cluster;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.KnownHost;
 import java.io.IOException;
@@ -28,7 +29,7 @@ record LeavingHost(Cluster cluster, KnownHost host, boolean mastersCheck, long i
   }
 
   void drain() throws IOException, InterruptedException {
-    administer("server-drain");
+    administer(AdminRequest.ServerChange.DRAIN);
     Drains.await(
         host.name(),
         () -> cluster.server(host.name()).map(Inventory.Server::drain),
@@ -37,7 +38,7 @@ record LeavingHost(Cluster cluster, KnownHost host, boolean mastersCheck, long i
   }
 
   void remove() throws IOException {
-    administer("server-remove");
+    administer(AdminRequest.ServerChange.REMOVE);
   }
 
   void revoke() throws UsageException, IOException, InterruptedException {
@@ -50,13 +51,15 @@ record LeavingHost(Cluster cluster, KnownHost host, boolean mastersCheck, long i
     }
   }
 
-  private void administer(String action) throws IOException {
+  private void administer(AdminRequest.ServerChange change) throws IOException {
     if (!mastersCheck) {
       requireSameHost();
     }
     cluster
         .masters()
-        .administer(action, mastersCheck ? host.arguments() : List.of(host.name()))
+        .administer(
+            new AdminRequest.ChangeServer(
+                change, host.name(), false, 0, mastersCheck ? host : null))
         .lines()
         .forEach(cluster::print);
   }

@@ -20,13 +20,13 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.disk.DiskDetails;
 import dev.ashlar.protocol.internal.disk.Drive;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MonitorReply;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -36,7 +36,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Consumer;
 
 /**
  * A connection to a model of a cluster, whose state is in the {@link FakeMachine#facts}:
@@ -249,23 +248,27 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
   }
 
   @Override
-  public String administer(String action, List<String> arguments) throws AshlarException {
-    String name = arguments.getFirst();
-    KnownHost host = KnownHost.of(new MasterRequest.Administer(action, arguments));
-    switch (action) {
-      case "server-drain" -> change(host, "server " + name, "drained");
-      case "server-remove" -> {
-        boolean idle =
-            !machine.runs(name, Host.SERVER_UNIT)
-                || "drained".equals(facts().get("server " + name));
-        change(host, "server " + name, null);
-        assertTrue(idle);
-        facts().keySet().removeIf(key -> key.startsWith("disk " + name));
+  public String administer(AdminRequest request) throws AshlarException {
+    switch (request) {
+      case AdminRequest.ChangeServer m -> {
+        String name = m.server();
+        switch (m.change()) {
+          case DRAIN -> change(m.host(), "server " + name, "drained");
+          case REMOVE -> {
+            boolean idle =
+                !machine.runs(name, Host.SERVER_UNIT)
+                    || "drained".equals(facts().get("server " + name));
+            change(m.host(), "server " + name, null);
+            assertTrue(idle);
+            facts().keySet().removeIf(key -> key.startsWith("disk " + name));
+          }
+          case MAINTENANCE -> change("maintenance " + name, "");
+          case RESUME -> change("maintenance " + name, null);
+        }
       }
-      case "server-maintenance" -> change("maintenance " + arguments.getFirst(), "");
-      case "server-resume" -> change("maintenance " + arguments.getFirst(), null);
-      case "disk-resume" -> change("disk " + arguments.getFirst().replace(':', ' '), "active");
-      default -> throw new AssertionError("Not modelled: " + action);
+      case AdminRequest.ChangeDisk m when m.change() == AdminRequest.DiskChange.RESUME ->
+          change("disk " + m.disk().replace(':', ' '), "active");
+      default -> throw new AssertionError("Not modelled: " + request);
     }
     return "";
   }
@@ -282,7 +285,7 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
   }
 
   @Override
-  public void backUp(Consumer<String> warnings) throws AshlarException {
+  public void awaitArchive() throws AshlarException {
     change("backup", "");
   }
 

@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.event.EventFilter;
+import dev.ashlar.protocol.internal.event.HistoryEntry;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
@@ -346,8 +348,13 @@ class S3AccessTest extends S3Fixture {
   private List<String> eventsOfKey() throws AshlarException {
     return fs
         .admin()
-        .monitor(new AlertRequest.ListEvents(0, Long.MAX_VALUE, 100), AlertReply.Events.class)
-        .events()
+        .monitor(
+            new AlertRequest.FindEvents(EventFilter.ALL, Long.MAX_VALUE, 100),
+            AlertReply.FoundEvents.class)
+        .entries()
+        .stream()
+        .map(HistoryEntry::event)
+        .toList()
         .reversed()
         .stream()
         .filter(event -> event.actor().startsWith("S3 key '" + bucket + "'"))

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.text.ShellWords;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -93,8 +94,8 @@ final class MasterDirectories {
           .run(() ->
               fs.admin()
                   .administer(
-                      "replace-master",
-                      List.of(old, settings.masterNames().get(index - 1), raft, client)));
+                      new AdminRequest.ReplaceMaster(
+                          old, settings.masterNames().get(index - 1), raft, client)));
     } catch (AshlarException e) {
       throw new FailedException(
           "The other masters did not accept "

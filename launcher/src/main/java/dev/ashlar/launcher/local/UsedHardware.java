@@ -5,10 +5,10 @@ import dev.ashlar.cli.fill.UsedData;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
+import dev.ashlar.protocol.message.AdminRequest;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 
 /**
  * The disks of {@code up --used}. They are unequal, and at its first start one server has an extra
@@ -38,17 +38,27 @@ final class UsedHardware {
     }
     String oldDisk = SERVER + ":" + oldDisk(directory);
     String newDisk = SERVER + ":" + directory.disk(SERVER, 1);
-    var _ = fs.admin().administer("disk-drain", List.of(newDisk));
+    var _ =
+        fs.admin().administer(new AdminRequest.ChangeDisk(AdminRequest.DiskChange.DRAIN, newDisk));
     var _ =
         UsedData.prepare(
             fs,
             RealWorld.INSTANCE,
             SEED,
             () -> {
-              var _ = fs.admin().administer("disk-resume", List.of(newDisk));
-              var _ = fs.admin().administer("disk-fail", List.of(oldDisk));
+              var _ =
+                  fs.admin()
+                      .administer(
+                          new AdminRequest.ChangeDisk(AdminRequest.DiskChange.RESUME, newDisk));
+              var _ =
+                  fs.admin()
+                      .administer(
+                          new AdminRequest.ChangeDisk(AdminRequest.DiskChange.FAIL, oldDisk));
               // While a failed disk is registered, df also counts what fits with less parity.
-              var _ = fs.admin().administer("disk-remove", List.of(oldDisk));
+              var _ =
+                  fs.admin()
+                      .administer(
+                          new AdminRequest.ChangeDisk(AdminRequest.DiskChange.REMOVE, oldDisk));
             });
   }
 }

@@ -11,6 +11,7 @@ import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
+import dev.ashlar.protocol.message.AdminRequest;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -67,7 +68,7 @@ class EmbeddedClusterTest {
       var _ = fs.featureLevel();
       RunningMaster follower =
           masters.stream().filter(m -> !m.server().leads()).findAny().orElseThrow();
-      var _ = fs.admin().administer("remove-master", List.of(follower.config().name()));
+      var _ = fs.admin().administer(new AdminRequest.RemoveMaster(follower.config().name()));
       assertTrue(
           Deadline.await(Duration.ofMinutes(1), () -> follower.server().raftStatus().isEmpty()));
       assertEquals(2, fs.admin().status().masters().size());

@@ -49,12 +49,8 @@ public final class AlertService {
   /** May wait for the log. */
   public Message answer(AlertRequest request) throws AshlarException {
     return switch (request) {
-      case AlertRequest.ListEvents m -> {
-        int limit = Math.clamp(m.limit(), 1, AlertRequest.ListEvents.MAX_LIMIT);
-        yield new AlertReply.Events(read(t -> t.events(m.sinceMs(), m.before(), limit)));
-      }
       case AlertRequest.FindEvents m -> {
-        int limit = Math.clamp(m.limit(), 1, AlertRequest.ListEvents.MAX_LIMIT);
+        int limit = Math.clamp(m.limit(), 1, AlertRequest.FindEvents.MAX_LIMIT);
         yield new AlertReply.FoundEvents(read(t -> t.find(m.filter(), m.before(), limit)));
       }
       case AlertRequest.AddTarget m -> {

@@ -10,7 +10,6 @@ import dev.ashlar.master.state.table.BackupPins.Pin;
 import dev.ashlar.master.state.table.BackupPins.Release;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.message.MasterReply;
@@ -100,14 +99,6 @@ public final class BackupService {
                 ? new BackupLogCommand.EndPin(m.backup())
                 : new BackupLogCommand.RenewPin(
                     m.backup(), TimeUnit.MILLISECONDS.toNanos(m.pinMs())));
-  }
-
-  public Message keep(RecoveryRequest.KeepBackup m) throws AshlarException {
-    if (readOnly.getAsBoolean()) {
-      throw new AshlarException(
-          ErrorCode.PERMISSION, "The cluster is read-only: see 'ashlar metadata status'");
-    }
-    return metadata.proposeAndWait(new BackupLogCommand.Keep(m));
   }
 
   public RecoveryReply.Protection protection() {

@@ -134,12 +134,8 @@ public final class DiskLedgerService {
   }
 
   /** Resets the counts of a disk, or of all disks of a server. Waits for the log. */
-  public String clear(List<String> arguments) throws AshlarException {
-    if (arguments.size() != 1) {
-      throw new AshlarException(ErrorCode.INVALID, "Wrong number of arguments for disk-clear");
-    }
+  public String clear(String target) throws AshlarException {
     Topology topology = metadata.reload();
-    String target = arguments.getFirst();
     List<String> lines = new ArrayList<>();
     for (long disk :
         topology.servers().containsKey(target)

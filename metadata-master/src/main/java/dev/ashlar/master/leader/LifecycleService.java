@@ -15,15 +15,14 @@ import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Lifecycle;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.text.ByteSize;
 import dev.ashlar.protocol.internal.text.ShellWords;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.KnownHost;
-import dev.ashlar.protocol.message.MasterRequest;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -33,6 +32,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -71,37 +71,49 @@ public final class LifecycleService {
     evacuatedNs = metadata.world().nanoTime();
   }
 
-  public static boolean handles(MasterRequest.Administer request) {
-    return request.action().startsWith("server-")
-        || request.action().startsWith("disk-")
-        || request.action().equals("default-policy");
+  public String change(AdminRequest.ChangeServer m) throws AshlarException {
+    return decide(
+        m.force(),
+        m.host(),
+        actions ->
+            switch (m.change()) {
+              case DRAIN -> actions.drainServer(m.server());
+              case MAINTENANCE ->
+                  actions.maintainServer(
+                      m.server(), Duration.ofMillis(m.maintenanceMs()), wallMs.getAsLong());
+              case RESUME -> actions.resumeServer(m.server());
+              case REMOVE -> actions.removeServer(m.server());
+            });
   }
 
-  /**
-   * Runs an action. Its arguments are the target, for maintenance the milliseconds, and optionally
-   * "force" and the condition of a {@link KnownHost}.
-   */
-  public String administer(MasterRequest.Administer request) throws AshlarException {
-    KnownHost host = KnownHost.of(request);
-    List<String> arguments =
-        request.arguments().subList(0, request.arguments().size() - (host == null ? 0 : 1));
-    int operands = request.action().equals("server-maintenance") ? 2 : 1;
-    boolean force = arguments.size() == operands + 1 && arguments.getLast().equals("force");
-    if (arguments.size() != operands && !force) {
-      throw new AshlarException(
-          ErrorCode.INVALID, "Wrong number of arguments for " + request.action());
-    }
+  /** Does not serve {@code CLEAR}, which concerns only the disk's record. */
+  public String change(AdminRequest.ChangeDisk m) throws AshlarException {
+    return switch (m.change()) {
+      case DRAIN -> decide(m.force(), null, actions -> actions.drainDisk(m.disk()));
+      case FAIL -> decide(m.force(), null, actions -> actions.failDisk(m.disk()));
+      case RESUME -> decide(m.force(), null, actions -> actions.resumeDisk(m.disk()));
+      case REMOVE -> decide(m.force(), null, actions -> actions.removeDisk(m.disk()));
+      case ACCEPT -> accept(m.disk(), currentView(), m.force());
+      case CLEAR -> throw new IllegalArgumentException(m.toString());
+    };
+  }
+
+  @FunctionalInterface
+  private interface Decider {
+    LifecycleActions.Decision apply(LifecycleActions actions) throws AshlarException;
+  }
+
+  private ClusterView currentView() throws AshlarException {
     metadata.barrier();
     liveness.topology(metadata.reload());
-    ClusterView view = liveness.snapshot();
-    if (request.action().equals("disk-accept")) {
-      return accept(arguments.getFirst(), view, force);
-    }
-    if (request.action().equals("default-policy")) {
-      return setDefaultPolicy(arguments.getFirst());
-    }
+    return liveness.snapshot();
+  }
+
+  private String decide(boolean force, @Nullable KnownHost host, Decider decider)
+      throws AshlarException {
+    ClusterView view = currentView();
     LifecycleActions.Decision decision =
-        metadata.read(t -> decide(new LifecycleActions(t, view, force), request));
+        metadata.read(t -> decider.apply(new LifecycleActions(t, view, force)));
     metadata.proposeAndWait(
         host == null ? decision.command() : new LogCommand.SetHostModes(host, decision.command()));
     liveness.topology(metadata.reload());
@@ -110,38 +122,11 @@ public final class LifecycleService {
     return decision.message();
   }
 
-  private LifecycleActions.Decision decide(
-      LifecycleActions actions, MasterRequest.Administer request) throws AshlarException {
-    String target = request.arguments().getFirst();
-    return switch (request.action()) {
-      case "server-drain" -> actions.drainServer(target);
-      case "server-maintenance" ->
-          actions.maintainServer(target, millis(request.arguments().get(1)), wallMs.getAsLong());
-      case "server-resume" -> actions.resumeServer(target);
-      case "server-remove" -> actions.removeServer(target);
-      case "disk-drain" -> actions.drainDisk(target);
-      case "disk-fail" -> actions.failDisk(target);
-      case "disk-resume" -> actions.resumeDisk(target);
-      case "disk-remove" -> actions.removeDisk(target);
-      default ->
-          throw new AshlarException(ErrorCode.INVALID, "Unknown action '" + request.action() + "'");
-    };
-  }
-
-  private String setDefaultPolicy(String policy) throws AshlarException {
+  public String setDefaultPolicy(String policy) throws AshlarException {
     metadata.proposeAndWait(new LogCommand.SetPolicy(policy));
     String message = "The default policy is now " + metadata.reload().cluster().policy();
     LOG.info(message);
     return message;
-  }
-
-  private static Duration millis(String text) throws AshlarException {
-    try {
-      return Duration.ofMillis(Long.parseLong(text));
-    } catch (NumberFormatException e) {
-      throw new AshlarException(
-          ErrorCode.INVALID, "'" + text + "' is not a number of milliseconds", e);
-    }
   }
 
   private String accept(String target, ClusterView view, boolean force) throws AshlarException {

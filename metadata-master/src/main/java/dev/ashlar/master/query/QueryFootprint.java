@@ -80,8 +80,6 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           NONE;
       // These are not about files.
       case MasterRequest.Submit _,
-          MasterRequest.SubmitForKey _,
-          MasterRequest.SubmitRoutine _,
           MasterRequest.StatFs _,
           MasterRequest.GetInventory _,
           MasterRequest.GetStatus _,
@@ -89,7 +87,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           MasterRequest.GetRisk _,
           MasterRequest.ReportBad _,
           MasterRequest.GetToken _,
-          MasterRequest.Administer _,
+          MasterRequest.Admin _,
           MasterRequest.Introduce _,
           MasterRequest.Join _,
           MasterRequest.ExplainBlocks _,

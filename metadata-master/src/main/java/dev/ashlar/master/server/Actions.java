@@ -9,6 +9,7 @@ import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.internal.notify.NotifyTarget;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
@@ -16,7 +17,6 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.JournalRequest;
-import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -45,9 +45,7 @@ record Actions(Metadata metadata) {
   @Nullable String describe(Message request) {
     return switch (request) {
       case MasterRequest.Submit m -> describeCommand(m.command().unguarded());
-      case MasterRequest.SubmitForKey m -> describe(m.submit());
-      case MasterRequest.SubmitRoutine m -> describe(m.submit());
-      case MasterRequest.Administer m -> "ran '" + commandLine(m) + "'";
+      case AdminRequest m -> "ran '" + m.commandLine() + "'";
       case FeatureRequest.Upgrade _ -> "ran 'upgrade'";
       case ScrubRequest.Start _ -> "started a scrub";
       case JournalRequest.SalvageJournal m -> "salvaged the journal of " + path(m.inode());
@@ -228,24 +226,6 @@ record Actions(Metadata metadata) {
   private @Nullable String setting(String verb, long inode, String xattr) {
     String name = SETTINGS.get(xattr);
     return name == null ? null : verb + " the " + name + " of " + path(inode);
-  }
-
-  private static String commandLine(MasterRequest.Administer request) {
-    String action = request.action();
-    String words =
-        switch (action) {
-          case "default-policy" -> "policy default";
-          case "add-master", "remove-master", "replace-master" ->
-              "masters " + action.replace("-master", "");
-          default -> action.contains("-") ? action.replace('-', ' ') : "masters " + action;
-        };
-    // The other arguments are a time in ms or a condition, which no user has typed.
-    int shown =
-        action.equals("server-maintenance") || KnownHost.of(request) != null
-            ? 1
-            : Integer.MAX_VALUE;
-    return Stream.concat(Stream.of(words), request.arguments().stream().limit(shown))
-        .collect(Collectors.joining(" "));
   }
 
   private String snapshot(String verb, long directory, String name) {

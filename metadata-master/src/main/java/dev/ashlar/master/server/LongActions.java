@@ -5,7 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.job.ProgressMeter;
-import dev.ashlar.protocol.message.MasterRequest.Administer;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.RpcSender;
 import java.time.Duration;
@@ -31,7 +31,7 @@ final class LongActions {
 
   private final World world;
   private final RpcSender toMasters;
-  private final Map<Administer, Action> actions = new HashMap<>();
+  private final Map<AdminRequest, Action> actions = new HashMap<>();
 
   private static final class Action {
     final CompletableFuture<Message> outcome;
@@ -49,11 +49,10 @@ final class LongActions {
     this.toMasters = toMasters;
   }
 
-  static boolean handles(Administer request) {
-    return switch (request.action()) {
-      case "snapshot", "add-master", "replace-master" -> true;
-      default -> false;
-    };
+  static boolean handles(AdminRequest request) {
+    return request instanceof AdminRequest.WriteSnapshot
+        || request instanceof AdminRequest.AddMaster
+        || request instanceof AdminRequest.ReplaceMaster;
   }
 
   /**
@@ -63,7 +62,7 @@ final class LongActions {
    * @param local this master's meter
    */
   synchronized CompletableFuture<Message> follow(
-      Administer request, Supplier<CompletableFuture<Message>> start, ProgressMeter local) {
+      AdminRequest request, Supplier<CompletableFuture<Message>> start, ProgressMeter local) {
     Action action = actions.get(request);
     if (action == null) {
       Action started = new Action(start.get());
@@ -81,7 +80,7 @@ final class LongActions {
     return action.reply;
   }
 
-  private void watch(Administer request, Action action, ProgressMeter local) {
+  private void watch(AdminRequest request, Action action, ProgressMeter local) {
     try {
       String reported = null;
       while (!awaitEnd(action)) {
@@ -119,14 +118,18 @@ final class LongActions {
   }
 
   /** The last argument of a change of members is the client address of the new master. */
-  private String progress(Administer request, ProgressMeter local) {
-    return request.arguments().isEmpty()
-        ? local.describe()
-        : ProgressMeter.ask(world, toMasters, List.of(request.arguments().getLast()));
+  private String progress(AdminRequest request, ProgressMeter local) {
+    return switch (request) {
+      case AdminRequest.AddMaster m ->
+          ProgressMeter.ask(world, toMasters, List.of(m.clientAddress()));
+      case AdminRequest.ReplaceMaster m ->
+          ProgressMeter.ask(world, toMasters, List.of(m.clientAddress()));
+      default -> local.describe();
+    };
   }
 
   /** Passes the outcome to the waiting requests. Returns false if there are none. */
-  private boolean deliver(Administer request, Action action) {
+  private boolean deliver(AdminRequest request, Action action) {
     CompletableFuture<Message> reply;
     synchronized (this) {
       reply = takeReply(action);
@@ -149,7 +152,7 @@ final class LongActions {
     return reply;
   }
 
-  private synchronized void forget(Administer request, Action action) {
+  private synchronized void forget(AdminRequest request, Action action) {
     actions.remove(request, action);
   }
 }

@@ -12,8 +12,8 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.text.ShellWords;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
-import dev.ashlar.protocol.message.MasterRequest.Administer;
 import dev.ashlar.protocol.message.MonitorRequest.RejoinMaster;
 import java.time.Duration;
 import java.util.List;
@@ -37,56 +37,30 @@ record MasterAdministration(MasterConfig config, Metadata metadata, PeerClient o
 
   private static final Duration JOIN_WAIT = Duration.ofSeconds(20);
 
-  /** Whether a follower may run this action too. */
-  static boolean runsOnAnyMaster(Administer a) {
-    return a.action().equals("snapshot");
-  }
-
-  static boolean removes(Administer a) {
-    return a.action().equals("remove-master");
-  }
-
-  /**
-   * @return a message for the operator
-   */
-  String run(Administer a) throws AshlarException {
-    List<String> x = a.arguments();
-    Replicator r = metadata.replicator();
-    return switch (a.action()) {
-      case "snapshot" -> {
-        requireArguments(a, 0);
-        yield r.snapshot();
-      }
-      case "transfer" -> {
-        requireArguments(a, 1);
-        r.transfer(x.get(0));
-        if (!x.get(0).equals(config.name())) {
+  /** Runs a request, which may take minutes, and returns a message for the admin. */
+  String run(AdminRequest.OfMasters request) throws AshlarException {
+    return switch (request) {
+      case AdminRequest.WriteSnapshot _ -> metadata.replicator().snapshot();
+      case AdminRequest.TransferLeadership(String master) -> {
+        metadata.replicator().transfer(master);
+        if (!master.equals(config.name())) {
           // Only a leader can add the action to the history.
           throw new AshlarException(ErrorCode.NOT_LEADER, "the new leader answers the retry");
         }
-        yield "Master " + x.get(0) + " is now the leader";
+        yield "Master " + master + " is now the leader";
       }
-      case "add-master" -> {
-        requireArguments(a, 3);
-        add(x.get(0), x.get(1), x.get(2));
-        yield "Master " + x.get(0) + " is now a member";
+      case AdminRequest.AddMaster m -> {
+        add(m.name(), m.raftAddress(), m.clientAddress());
+        yield "Master " + m.name() + " is now a member";
       }
-      case "remove-master" -> {
-        requireArguments(a, 1);
-        remove(x.get(0));
-        yield "Master " + x.get(0) + " was removed";
+      case AdminRequest.RemoveMaster(String name) -> {
+        remove(name);
+        yield "Master " + name + " was removed";
       }
-      case "replace-master" -> {
-        requireArguments(a, 4);
-        replace(x.get(0), x.get(1), x.get(2), x.get(3));
-        yield "Master " + x.get(1) + " replaced " + x.get(0);
+      case AdminRequest.ReplaceMaster m -> {
+        replace(m.old(), m.name(), m.raftAddress(), m.clientAddress());
+        yield "Master " + m.name() + " replaced " + m.old();
       }
-      default ->
-          throw new AshlarException(
-              ErrorCode.INVALID,
-              "Unknown action '"
-                  + a.action()
-                  + "': use snapshot, transfer, add-master, remove-master or replace-master");
     };
   }
 
@@ -140,19 +114,6 @@ record MasterAdministration(MasterConfig config, Metadata metadata, PeerClient o
           ErrorCode.UNAVAILABLE, "master " + answer.name() + " answers at " + known);
     }
     return answer.featureLevel();
-  }
-
-  private static void requireArguments(Administer a, int wanted) throws AshlarException {
-    if (a.arguments().size() != wanted) {
-      throw new AshlarException(
-          ErrorCode.INVALID,
-          "The action "
-              + a.action()
-              + " takes "
-              + wanted
-              + " arguments, not "
-              + a.arguments().size());
-    }
   }
 
   private void add(String name, String raftAddress, String clientAddress) throws AshlarException {

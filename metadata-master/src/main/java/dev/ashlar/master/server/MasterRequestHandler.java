@@ -6,7 +6,6 @@ import dev.ashlar.master.leader.Allocator;
 import dev.ashlar.master.leader.HeartbeatHandler;
 import dev.ashlar.master.leader.JobService;
 import dev.ashlar.master.leader.Leader;
-import dev.ashlar.master.leader.LifecycleService;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.query.ChunkLocator;
 import dev.ashlar.master.state.Preconditions;
@@ -20,6 +19,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.job.ProgressMeter;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Command;
@@ -149,7 +149,7 @@ final class MasterRequestHandler implements RpcHandler {
           ErrorCode.NOT_LEADER,
           ""); // still starting: the client should try another master instead of waiting
     } else {
-      route(r, request instanceof MasterRequest.SubmitForKey m ? m.submit() : request, node);
+      route(r, request, node);
     }
   }
 
@@ -161,10 +161,6 @@ final class MasterRequestHandler implements RpcHandler {
     }
     if (request instanceof MasterRequest.GetStatus) {
       pooled(r, () -> new MasterReply.StatusReply(node.currentStatus()));
-      return;
-    }
-    if (request instanceof MasterRequest.SubmitRoutine m) {
-      route(r, m.submit(), node);
       return;
     }
     if (request instanceof MonitorRequest.CallBack m) {
@@ -179,7 +175,7 @@ final class MasterRequestHandler implements RpcHandler {
       pooled(r, () -> new MasterReply.Text(console.url(r, ask.login())));
       return;
     }
-    if (request instanceof MasterRequest.Administer a && MasterAdministration.runsOnAnyMaster(a)) {
+    if (request instanceof AdminRequest.WriteSnapshot a) {
       administer(r, a, node);
       return;
     }
@@ -213,11 +209,16 @@ final class MasterRequestHandler implements RpcHandler {
                   new SecurityService(node.metadata(), leader, config.credentials())
                       .answer(s, r.identity()));
       case PosixRequest poll -> longPoll(r, poll, node);
-      case MasterRequest.Administer a when a.action().equals("disk-clear") ->
-          onAdminThread(r, () -> new MasterReply.Text(leader.ledger().clear(a.arguments())));
-      case MasterRequest.Administer a when LifecycleService.handles(a) ->
-          onAdminThread(r, () -> new MasterReply.Text(leader.lifecycle().administer(a)));
-      case MasterRequest.Administer a -> administer(r, a, node);
+      case AdminRequest.ChangeDisk a when a.change() == AdminRequest.DiskChange.CLEAR ->
+          onAdminThread(r, () -> new MasterReply.Text(leader.ledger().clear(a.disk())));
+      case AdminRequest.ChangeDisk a ->
+          onAdminThread(r, () -> new MasterReply.Text(leader.lifecycle().change(a)));
+      case AdminRequest.ChangeServer a ->
+          onAdminThread(r, () -> new MasterReply.Text(leader.lifecycle().change(a)));
+      case AdminRequest.SetDefaultPolicy a ->
+          onAdminThread(
+              r, () -> new MasterReply.Text(leader.lifecycle().setDefaultPolicy(a.policy())));
+      case AdminRequest.OfMasters a -> administer(r, a, node);
       case MonitorRequest.RejoinMaster m ->
           onAdminThread(r, () -> new MasterReply.Text(node.administration().rejoin(m)));
       case MasterRequest.BlockReport b ->
@@ -265,7 +266,7 @@ final class MasterRequestHandler implements RpcHandler {
     AshlarException migrating = node.leadership().migrator().refusal().orElse(null);
     if (migrating == null) {
       notLeader(r, node);
-    } else if (request instanceof MasterRequest.Administer a && MasterAdministration.removes(a)) {
+    } else if (request instanceof AdminRequest.RemoveMaster a) {
       administer(r, a, node); // the migration may be waiting for a master that is gone
     } else {
       r.fail(migrating);
@@ -391,7 +392,13 @@ final class MasterRequestHandler implements RpcHandler {
     // The leader's rules see only the command itself. The conditions return in the log entry.
     MasterRequest.Submit bare =
         new MasterRequest.Submit(
-            s.client(), s.seq(), s.ackedBelow(), s.command().unguarded(), s.acceptsNarrow());
+            s.client(),
+            s.seq(),
+            s.ackedBelow(),
+            s.command().unguarded(),
+            s.acceptsNarrow(),
+            s.routine(),
+            s.s3());
     CommandPreparer preparer = new CommandPreparer(r, bare, node.metadata(), leader);
     if (preparer.isSlow()) {
       run(
@@ -472,7 +479,7 @@ final class MasterRequestHandler implements RpcHandler {
         : e;
   }
 
-  private void administer(RpcRequest r, MasterRequest.Administer a, MasterNode node) {
+  private void administer(RpcRequest r, AdminRequest.OfMasters a, MasterNode node) {
     Work work = () -> new MasterReply.Text(node.administration().run(a));
     if (LongActions.handles(a)) {
       onSuccess(

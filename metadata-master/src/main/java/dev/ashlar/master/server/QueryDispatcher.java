@@ -71,7 +71,6 @@ record QueryDispatcher(IdentityService identities) {
       }
       case RecoveryRequest.ReadBackup b -> leader.backups().read(b, node.backups());
       case RecoveryRequest.PinBackup b -> leader.backups().pin(b);
-      case RecoveryRequest.KeepBackup b -> leader.backups().keep(b);
       case RecoveryRequest.ListChanges _ -> leader.laterChanges().changes();
       case RecoveryRequest.GetArchive _ -> leader.archive().status();
       case RecoveryRequest.TestArchive _ -> {

@@ -158,11 +158,9 @@ public final class RecoveryFence {
   }
 
   private static boolean isWrite(MasterRequest request) {
-    return request instanceof MasterRequest.SubmitForKey
-        || request instanceof MasterRequest.SubmitRoutine
-        || (request instanceof MasterRequest.Submit submit
-            && !(submit.command() instanceof Command.OpenSession
-                || submit.command() instanceof Command.CloseSession));
+    return request instanceof MasterRequest.Submit submit
+        && !(submit.command() instanceof Command.OpenSession
+            || submit.command() instanceof Command.CloseSession);
   }
 
   /** Asks everybody who may know of a recovery, and returns the pause before the next round. */

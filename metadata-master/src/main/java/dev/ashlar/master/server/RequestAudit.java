@@ -81,21 +81,15 @@ final class RequestAudit {
     if (!isForAdmins(r) && (r.identity() != null || forKey(r) != null)) {
       log.action(actor(r), r.peer(), text);
     }
-    if (r.message() instanceof MasterRequest.SubmitRoutine m
-        && RoutineActions.trusts(r.identity())
-        && isRoutine(m.submit().command().unguarded(), node.metadata())) {
-      return addEvent(r, text, null, true);
+    if (!(r.message() instanceof MasterRequest.Submit submit)) {
+      return addEvent(r, text, null, false);
     }
-    MasterRequest.Submit submit =
-        switch (r.message()) {
-          case MasterRequest.Submit m -> m;
-          case MasterRequest.SubmitForKey m -> m.submit();
-          case MasterRequest.SubmitRoutine m -> m.submit();
-          default -> null;
-        };
-    String summary =
-        submit == null ? null : new Actions(node.metadata()).summary(submit.command().unguarded());
-    return addEvent(r, text, summary, false);
+    Command command = submit.command().unguarded();
+    return submit.routine()
+            && RoutineActions.trusts(r.identity())
+            && isRoutine(command, node.metadata())
+        ? addEvent(r, text, null, true)
+        : addEvent(r, text, new Actions(node.metadata()).summary(command), false);
   }
 
   /**
@@ -106,7 +100,7 @@ final class RequestAudit {
     MasterNode node = nodes.get();
     Leader leader = node == null ? null : node.leadership().leader();
     String actor = actor(r) + " at " + r.peer().replaceAll("^.*/|:\\d+$", "");
-    MasterRequest.SubmitForKey s3 = forKey(r);
+    MasterRequest.S3Origin s3 = forKey(r);
     if (leader == null
         || (summary != null
             && leader
@@ -137,16 +131,16 @@ final class RequestAudit {
   }
 
   /** Only a sender that could be a gateway may name a key. */
-  private static MasterRequest.@Nullable SubmitForKey forKey(RpcRequest r) {
+  private static MasterRequest.@Nullable S3Origin forKey(RpcRequest r) {
     PeerIdentity peer = r.identity();
-    return r.message() instanceof MasterRequest.SubmitForKey m
+    return r.message() instanceof MasterRequest.Submit m
             && (peer == null || RoleTable.grants(peer, Privilege.WRITE_ALL))
-        ? m
+        ? m.s3()
         : null;
   }
 
   private static String actor(RpcRequest r) {
-    MasterRequest.SubmitForKey s3 = forKey(r);
+    MasterRequest.S3Origin s3 = forKey(r);
     return (s3 == null ? "" : "S3 key '" + bounded(s3.key()) + "' through ")
         + Objects.toString(r.identity(), "a client");
   }

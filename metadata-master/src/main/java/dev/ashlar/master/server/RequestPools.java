@@ -43,7 +43,6 @@ record RequestPools(ExecutorService requests, ExecutorService scans, ExecutorSer
           MonitorRequest.GetAbsorptions _,
           MonitorRequest.GetBacklog _,
           MonitorRequest.GetPolicyMargins _,
-          AlertRequest.ListEvents _,
           AlertRequest.FindEvents _,
           MasterRequest.BlockDigests _,
           MasterRequest.BlockReport _,

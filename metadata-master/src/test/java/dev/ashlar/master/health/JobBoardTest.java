@@ -39,7 +39,7 @@ class JobBoardTest {
   private final JobBoard board = new JobBoard("m2", world);
 
   private Share checkIn(String master, ReportJob... jobs) {
-    return board.checkIn(new CheckIn(master, List.of(jobs), 0));
+    return board.checkIn(new CheckIn(master, List.of(jobs)));
   }
 
   private List<String> codes() {

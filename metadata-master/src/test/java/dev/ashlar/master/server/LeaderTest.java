@@ -17,6 +17,7 @@ import dev.ashlar.protocol.internal.disk.DiskDetails;
 import dev.ashlar.protocol.internal.disk.Drive;
 import dev.ashlar.protocol.internal.health.Acknowledgement;
 import dev.ashlar.protocol.internal.health.HealthReason;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -202,12 +203,12 @@ final class LeaderTest {
   void removalEndsTheWarningsOfAFailedDiskAndADeadServer() throws Exception {
     var _ = c.new Client(9).submit(new Command.Stage(1, 0644, 0, 0, "mirror-3", 1, new long[0]));
     String disk = DiskName.id(servers.getFirst().disk);
-    c.call(new MasterRequest.Administer("disk-fail", List.of(disk)));
+    c.call(new AdminRequest.ChangeDisk(AdminRequest.DiskChange.FAIL, disk));
     silent = servers.getLast();
     await("the disk's remedy", () -> remedy("DISK_FAILED").contains("ashlar disk remove " + disk));
     await("the server's remedy", () -> remedy("SERVER_DOWN").contains("ashlar server remove s3"));
-    c.call(new MasterRequest.Administer("disk-remove", List.of(disk)));
-    c.call(new MasterRequest.Administer("server-remove", List.of("s3")));
+    c.call(new AdminRequest.ChangeDisk(AdminRequest.DiskChange.REMOVE, disk));
+    c.call(new AdminRequest.ChangeServer(AdminRequest.ServerChange.REMOVE, "s3"));
     await("both to end", () -> (remedy("DISK_FAILED") + remedy("SERVER_DOWN")).isEmpty());
     assertEquals(3, status().disks().size());
   }
@@ -215,16 +216,19 @@ final class LeaderTest {
   @Test
   void drainAndRemovalSpareAnotherHostOfTheName() throws Exception {
     KnownHost earlier = new KnownHost("s3", List.of(DiskName.id(987_654)));
-    for (String action : List.of("server-drain", "server-remove")) {
+    for (var change : List.of(AdminRequest.ServerChange.DRAIN, AdminRequest.ServerChange.REMOVE)) {
       AshlarException e =
           assertThrows(
               AshlarException.class,
-              () -> c.call(new MasterRequest.Administer(action, earlier.arguments())));
+              () -> c.call(new AdminRequest.ChangeServer(change, "s3", false, 0, earlier)));
       assertTrue(e.getMessage().contains("Another host has joined as s3"), e::getMessage);
     }
     KnownHost present = new KnownHost("s3", List.of(DiskName.id(servers.getLast().disk)));
-    c.call(new MasterRequest.Administer("server-remove", present.arguments()));
-    c.call(new MasterRequest.Administer("server-remove", present.arguments())); // a retry
+    c.call(
+        new AdminRequest.ChangeServer(AdminRequest.ServerChange.REMOVE, "s3", false, 0, present));
+    c.call(
+        new AdminRequest.ChangeServer(
+            AdminRequest.ServerChange.REMOVE, "s3", false, 0, present)); // a retry
   }
 
   /** The file is replaced continually, even between the lookups of a single request. */

@@ -8,8 +8,8 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.job.ProgressMeter;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MasterRequest.Administer;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.RpcReply;
 import io.netty.buffer.Unpooled;
@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 
 /** Runs the watcher on the test's thread. Each of its waits runs the next step of a script. */
 class LongActionsTest {
-  private static final Administer ADD = new Administer("add-master", List.of("m4", "r:4", "c:4"));
+  private static final AdminRequest ADD = new AdminRequest.AddMaster("m4", "r:4", "c:4");
   private static final Message DONE = new MasterReply.Text("done");
 
   private final Deque<Runnable> script = new ArrayDeque<>();

@@ -12,8 +12,8 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
-import dev.ashlar.protocol.message.MasterRequest.Administer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -66,10 +66,6 @@ final class MasterAdministrationTest {
                   "",
                   ""));
 
-  private void run(String action, String... arguments) throws AshlarException {
-    administration.run(new Administer(action, List.of(arguments)));
-  }
-
   private Roster.@Nullable MasterRow row(String name) {
     return metadata.read(t -> Roster.find(t, name));
   }
@@ -77,31 +73,38 @@ final class MasterAdministrationTest {
   /** The leader may never have heard from the lost master. */
   @Test
   void lostMasterWithoutARecordedIncarnationIsReplaced() throws Exception {
-    run("replace-master", "m3", "m4", "h:4", "c:4");
+    administration.run(new AdminRequest.ReplaceMaster("m3", "m4", "h:4", "c:4"));
     assertEquals(List.of("m1", "m2", "m4"), members);
     Roster.MasterRow gone = row("m3");
     assertTrue(gone != null && gone.retired());
-    run("replace-master", "m3", "m4", "h:4", "c:4");
+    administration.run(new AdminRequest.ReplaceMaster("m3", "m4", "h:4", "c:4"));
   }
 
   /** Only the new leader can add the action to the history. */
   @Test
   void transferIsAnsweredByTheNewLeader() throws AshlarException {
-    AshlarException e = assertThrows(AshlarException.class, () -> run("transfer", "m2"));
+    AshlarException e =
+        assertThrows(
+            AshlarException.class,
+            () -> administration.run(new AdminRequest.TransferLeadership("m2")));
     assertEquals(ErrorCode.NOT_LEADER, e.code());
-    run("transfer", "m1");
+    administration.run(new AdminRequest.TransferLeadership("m1"));
   }
 
   @Test
   void unknownMasterCannotBeRemoved() {
-    AshlarException e = assertThrows(AshlarException.class, () -> run("remove-master", "m5"));
+    AshlarException e =
+        assertThrows(
+            AshlarException.class, () -> administration.run(new AdminRequest.RemoveMaster("m5")));
     assertEquals(ErrorCode.NOT_FOUND, e.code());
   }
 
   @Test
   void anAddressWithoutAPortIsRefusedBeforeAnythingIsDone() {
     AshlarException e =
-        assertThrows(AshlarException.class, () -> run("add-master", "m4", "10.0.0.4", "c:4"));
+        assertThrows(
+            AshlarException.class,
+            () -> administration.run(new AdminRequest.AddMaster("m4", "10.0.0.4", "c:4")));
     assertEquals(ErrorCode.INVALID, e.code());
     assertEquals(null, row("m4"));
   }

@@ -12,6 +12,7 @@ import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.JobStatus;
@@ -271,12 +272,11 @@ final class MasterServerTest {
       String there = c.follower();
       AshlarException e =
           assertThrows(
-              AshlarException.class,
-              () -> c.ask(leader, new MasterRequest.Administer("remove-master", List.of(there))));
+              AshlarException.class, () -> c.ask(leader, new AdminRequest.RemoveMaster(there)));
       assertEquals(ErrorCode.INVALID, e.code());
       assertTrue(String.valueOf(e.getMessage()).contains(away), e.getMessage());
       client.mkdir("after");
-      c.ask(leader, new MasterRequest.Administer("remove-master", List.of(away)));
+      c.ask(leader, new AdminRequest.RemoveMaster(away));
       client.mkdir("later");
     }
   }
@@ -295,9 +295,8 @@ final class MasterServerTest {
       String there = c.follower();
       MasterConfig.Peer fresh = c.name("m4");
       c.start(with(c.config("m4"), "join", true)).awaitStarted(TestCluster.PATIENCE);
-      MasterRequest.Administer replace =
-          new MasterRequest.Administer(
-              "replace-master", List.of(there, "m4", fresh.raftAddress(), fresh.clientAddress()));
+      AdminRequest replace =
+          new AdminRequest.ReplaceMaster(there, "m4", fresh.raftAddress(), fresh.clientAddress());
       AshlarException e = assertThrows(AshlarException.class, () -> c.call(replace));
       assertEquals(ErrorCode.INVALID, e.code(), e.getMessage());
       assertTrue(String.valueOf(e.getMessage()).contains(away), e.getMessage());
@@ -343,9 +342,8 @@ final class MasterServerTest {
               AshlarException.class,
               () ->
                   c.call(
-                      new MasterRequest.Administer(
-                          "replace-master",
-                          List.of("m1", "m1", m1.raftAddress(), m1.clientAddress()))));
+                      new AdminRequest.ReplaceMaster(
+                          "m1", "m1", m1.raftAddress(), m1.clientAddress())));
       assertEquals(ErrorCode.INVALID, e.code(), e.getMessage());
     }
   }
@@ -372,9 +370,8 @@ final class MasterServerTest {
       MasterReply.Text done =
           (MasterReply.Text)
               c.call(
-                  new MasterRequest.Administer(
-                      "replace-master",
-                      List.of(wiped, "m4", fresh.raftAddress(), fresh.clientAddress())));
+                  new AdminRequest.ReplaceMaster(
+                      wiped, "m4", fresh.raftAddress(), fresh.clientAddress()));
       assertTrue(done.text().contains("m4"), done.text());
       client.mkdir("after");
       long applied = c.server(c.leader()).appliedIndex();

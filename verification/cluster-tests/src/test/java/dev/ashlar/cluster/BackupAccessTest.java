@@ -5,10 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
-import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
@@ -23,23 +21,16 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.RecoveryReply;
-import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
-import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -48,8 +39,8 @@ import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Non-admin clients, even unrestricted ones, can neither read nor disturb the metadata backups on
- * the disks.
+ * Non-admin clients, even unrestricted ones, can neither read nor disturb the metadata backups that
+ * old releases have left on the disks.
  */
 @Tag("extended")
 class BackupAccessTest {
@@ -62,7 +53,8 @@ class BackupAccessTest {
 
   @BeforeAll
   static void start() throws Exception {
-    cluster = new InProcessCluster(dir, 1, 3);
+    StoredCluster.unpack("level-4-snapshots", dir, true);
+    cluster = new InProcessCluster(dir, 1, 3).empty();
     cluster.secure();
     cluster.withoutArchive();
     cluster.start();
@@ -79,11 +71,6 @@ class BackupAccessTest {
     client.close();
     admin.close();
     cluster.close();
-  }
-
-  private static RecoveryReply.DiskBackup backUp(long id) throws IOException {
-    StoredBackup.take(admin.admin(), id, Duration.ofHours(1), _ -> {});
-    return client.admin().protection().backups().getFirst();
   }
 
   private static ExtentReply.Extents extents(AshlarFileSystem fs, long inode, long version)
@@ -144,67 +131,13 @@ class BackupAccessTest {
   }
 
   @Test
-  void storedBackupIsHiddenAlsoAfterNewerOnesReplaceIt() throws Exception {
-    RecoveryReply.DiskBackup backup = backUp(1);
+  void storedBackupIsHidden() throws Exception {
+    RecoveryReply.DiskBackup backup = client.admin().protection().backups().getFirst();
     assertHidden(backup.inode(), backup.version());
-
-    try (RpcClient rpc = new RpcClient("test", Role.MASTER, client.credentials())) {
-      Message pin =
-          new ExtentRequest.Renew(
-              0, new long[0], List.of(new ExtentRequest.Pin(backup.inode(), backup.version())));
-      for (int id = 2; id <= 3; id++) {
-        send(rpc, cluster.addresses().getFirst(), pin);
-        backUp(id);
-      }
-      send(rpc, cluster.addresses().getFirst(), pin);
-    }
-    assertHidden(backup.inode(), backup.version());
-  }
-
-  @Test
-  void backupCannotBeReadOrDisturbedWhileItIsUploaded() throws Exception {
-    try (InterceptedClient uploader =
-        new InterceptedClient(ClientConfig.of(cluster.address()), admin.credentials())) {
-      CompletableFuture<Long> uploaded = new CompletableFuture<>();
-      CompletableFuture<Void> checked = new CompletableFuture<>();
-      uploader.once(
-          RecoveryRequest.KeepBackup.class,
-          (request, forward) -> {
-            uploaded.complete(((RecoveryRequest.KeepBackup) request).inode());
-            return checked.thenCompose(_ -> forward.get());
-          });
-      FutureTask<RecoveryReply.BackupInfo> backup =
-          new FutureTask<>(
-              () -> StoredBackup.take(uploader.files().admin(), 4, Duration.ofHours(1), _ -> {}));
-      Thread.ofPlatform().daemon().start(backup);
-      long inode = uploaded.get(LIMIT.toSeconds(), TimeUnit.SECONDS);
-      try {
-        assertHidden(inode, admin.getattr(inode).version());
-        fails(ErrorCode.NOT_FOUND, () -> client.internal().breakLease(inode));
-        fails(ErrorCode.NOT_FOUND, () -> client.setPolicy(inode, "mirror-1"));
-        try (RpcClient rpc = new RpcClient("test", Role.MASTER, client.credentials())) {
-          Command hold =
-              new PosixCommand.HoldFile(
-                  new PosixCommand.Hold(1, 1), inode, PosixCommand.LeaseWish.NONE, 0, new long[0]);
-          fails(
-              ErrorCode.NOT_FOUND,
-              () ->
-                  send(
-                      rpc,
-                      cluster.addresses().getFirst(),
-                      new MasterRequest.Submit(1, 1, 0, hold)));
-        }
-      } finally {
-        checked.complete(null);
-      }
-      backup.get(LIMIT.toSeconds(), TimeUnit.SECONDS);
-      assertEquals(inode, client.admin().protection().backups().getFirst().inode());
-    }
   }
 
   @Test
   void readOnlyClientVerifiesAllFilesBesideABackup() throws Exception {
-    backUp(5);
     Credentials monitor =
         cluster.issue(PeerIdentity.of("monitor", IdentityRole.CLIENT).withReadOnly(true));
     Shell.Result fsck =

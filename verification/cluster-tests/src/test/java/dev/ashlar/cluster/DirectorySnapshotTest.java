@@ -15,6 +15,7 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.TreeReply;
@@ -107,7 +108,7 @@ class DirectorySnapshotTest {
               .findFirst()
               .orElseThrow()
               .server();
-      fs.admin().administer("server-drain", List.of(holder));
+      fs.admin().administer(new AdminRequest.ChangeServer(AdminRequest.ServerChange.DRAIN, holder));
       InProcessCluster.await(
           "the drain",
           () ->

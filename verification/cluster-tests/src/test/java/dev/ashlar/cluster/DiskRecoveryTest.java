@@ -8,7 +8,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.DiskBackups;
-import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.master.backup.BackupFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
@@ -30,7 +29,6 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -70,11 +68,10 @@ class DiskRecoveryTest {
       if (secure) {
         cluster.secure();
       }
-      cluster.withoutArchive();
       String credentials = "--credentials=" + (secure ? dir.resolve("credentials-admin") : "");
       cluster.start();
       try (AshlarFileSystem fs = cluster.connect()) {
-        FixtureFiles.put(fs, "deleted", FixtureFiles.bytes(7, 200_000), "");
+        FixtureFiles.put(fs, "file", FixtureFiles.bytes(7, 200_000), "");
         volumes(fs).create(VOLUME, SIZE, "");
         try (AttachedVolume device =
             volumes(fs).attach(VOLUME, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
@@ -82,15 +79,8 @@ class DiskRecoveryTest {
             overwrite(device, generation);
             cluster.run("metadata", "backup", credentials).mustSucceed();
           }
-          fs.unlink(Attr.ROOT, "deleted");
-          for (int generation = 4; generation <= 9; generation++) {
-            overwrite(device, generation);
-          }
         }
-        assertEquals(2, fs.admin().protection().backups().size());
-        InProcessCluster.await(
-            "the cleaner to drop data that the backup references",
-            () -> fs.admin().protection().pins().getFirst().bytes() > SIZE);
+        cluster.run("metadata", "backup", credentials).mustSucceed();
       }
       String servers =
           IntStream.rangeClosed(1, 4)
@@ -118,7 +108,7 @@ class DiskRecoveryTest {
       try (AshlarFileSystem fs = cluster.connect();
           AttachedVolume device =
               volumes(fs).attach(VOLUME, () -> VolumeConfig.DEFAULT_MEMORY_BYTES)) {
-        FixtureFiles.expect(fs, "deleted", FixtureFiles.bytes(7, 200_000));
+        FixtureFiles.expect(fs, "file", FixtureFiles.bytes(7, 200_000));
         ByteBuffer content = ByteBuffer.allocate(SIZE);
         device.read(0, content);
         assertArrayEquals(FixtureFiles.bytes(3, SIZE), content.array());
@@ -226,26 +216,12 @@ class DiskRecoveryTest {
   }
 
   @Test
-  void backupReportsItsProgress() throws IOException {
-    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
-        AshlarFileSystem fs = cluster.connect()) {
-      cluster.withoutArchive();
-      cluster.start();
-      AtomicLong bytes = new AtomicLong();
-      var _ = StoredBackup.take(fs.admin(), 1, Duration.ofHours(1), _ -> {}, bytes::addAndGet);
-      long size = fs.admin().protection().backups().getFirst().size();
-      assertTrue(bytes.get() >= size, "the stored backup is compressed");
-    }
-  }
-
-  @Test
   void pinThatEndsEarlyOnPurposeRaisesNoWarning() throws IOException {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
         AshlarFileSystem fs = cluster.connect()) {
-      cluster.withoutArchive();
       cluster.start();
-      cluster.run("metadata", "backup").mustSucceed();
-      long backup = fs.admin().protection().backups().getFirst().backup();
+      cluster.run("metadata", "backup", dir.resolve("backup").toString()).mustSucceed();
+      long backup = fs.admin().protection().pins().getFirst().backup();
       var _ = fs.admin().recovery(new RecoveryRequest.PinBackup(backup, 0), MasterReply.Done.class);
       assertFalse(cluster.run("health").out().contains("BACKUP_PIN_RELEASED"));
     }

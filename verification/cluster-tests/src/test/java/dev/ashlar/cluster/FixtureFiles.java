@@ -8,13 +8,13 @@ import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.Attr;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.util.Arrays;
-import java.util.List;
 import java.util.Random;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -52,7 +52,8 @@ final class FixtureFiles {
     put(fs, "replaced", bytes(3, 150_000), "");
     put(fs, "appended", bytes(4, 140_000), "");
     long truncated = put(fs, "truncated", bytes(5, 2_200_000), SMALL_CHUNKS).inode();
-    fs.admin().administer("snapshot", List.of()); // the rest is only in the tail of the log
+    fs.admin()
+        .administer(new AdminRequest.WriteSnapshot()); // the rest is only in the tail of the log
 
     try (ExecutorService threads = Executors.newCachedThreadPool()) {
       for (Future<Attr> file :

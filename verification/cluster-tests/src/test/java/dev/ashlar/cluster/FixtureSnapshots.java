@@ -9,7 +9,6 @@ import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.transfer.Replica;
-import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -86,7 +85,6 @@ final class FixtureSnapshots {
           .schedule(
               new TreeCommand.SetSchedule(
                   fs.mkdirs("/scheduled", 0755).inode(), "", Duration.ofDays(1).toMillis(), 7));
-      var _ = StoredBackup.take(fs.admin(), 1, Duration.ofDays(36_500), _ -> {});
     }
   }
 

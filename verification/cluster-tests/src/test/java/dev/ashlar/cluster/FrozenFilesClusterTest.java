@@ -13,6 +13,7 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.event.EventFilter;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Attr;
@@ -194,7 +195,8 @@ class FrozenFilesClusterTest {
             admin
                 .admin()
                 .monitor(
-                    new AlertRequest.ListEvents(0, Long.MAX_VALUE, 100), AlertReply.Events.class)
+                    new AlertRequest.FindEvents(EventFilter.ALL, Long.MAX_VALUE, 100),
+                    AlertReply.FoundEvents.class)
                 .toString();
         assertTrue(events.contains("created the snapshot vm@s"), events);
         assertTrue(events.contains("removed the store file clone@.data-1-1"), events);

@@ -11,18 +11,16 @@ import dev.ashlar.client.ObjectVersions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.codec.RecordCodec;
+import dev.ashlar.protocol.internal.storage.ChecksummedFile;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.KeyLimits;
-import dev.ashlar.protocol.message.ManifestRequest;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.RecoveryNotes;
 import dev.ashlar.protocol.message.SecurityReply;
-import dev.ashlar.protocol.rpc.Role;
-import dev.ashlar.protocol.rpc.RpcClient;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -158,8 +156,7 @@ class LaterChangesTest {
 
   @Test
   void notesOfEarlierReleasesStillApply() throws Exception {
-    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
-        RpcClient rpc = new RpcClient("old leader", Role.CHUNK_SERVER, null)) {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3)) {
       cluster.withoutArchive();
       cluster.start();
       Path backup = dir.resolve("backup");
@@ -188,17 +185,10 @@ class LaterChangesTest {
                 List.of(
                     new RecoveryNotes.LockChange(
                         nowMs, new ObjectCommand.SetLegalHold(file, true))));
-        long disk =
-            status.disks().stream()
-                .filter(each -> each.server().equals("server-1"))
-                .findFirst()
-                .orElseThrow()
-                .id();
-        rpc.call(
-                cluster.serverAddress(1),
-                new ManifestRequest.WriteNotes(disk, notes),
-                Duration.ofSeconds(20))
-            .close();
+        new ChecksummedFile<>(
+                dir.resolve("servers/server-1/disk-1").resolve("metadata.notes"),
+                RecoveryNotes.class)
+            .write(notes);
       }
       restore(cluster, backup);
       try (AshlarFileSystem fs = cluster.connect()) {

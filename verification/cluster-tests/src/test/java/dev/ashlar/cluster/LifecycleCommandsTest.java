@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
@@ -83,7 +84,8 @@ class LifecycleCommandsTest {
         assertEquals("rs-2-1", fs.resolve("/old").attr().policy());
         assertEquals("mirror-3", fs.resolve("/new").attr().policy());
         assertThrows(
-            AshlarException.class, () -> fs.admin().administer("default-policy", List.of("rs-0")));
+            AshlarException.class,
+            () -> fs.admin().administer(new AdminRequest.SetDefaultPolicy("rs-0")));
       }
       cluster.run("policy", "set", "/", "rs-2-1").mustSucceed();
       expect(cluster.run("policy", "default", "mirror-2"), 0, "still get rs-2-1");

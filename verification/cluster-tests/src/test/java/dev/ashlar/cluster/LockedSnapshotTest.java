@@ -16,6 +16,8 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.event.EventFilter;
+import dev.ashlar.protocol.internal.event.HistoryEntry;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -336,8 +338,13 @@ class LockedSnapshotTest {
     assertTrue(
         fs
             .admin()
-            .monitor(new AlertRequest.ListEvents(0, Long.MAX_VALUE, 100), AlertReply.Events.class)
-            .events()
+            .monitor(
+                new AlertRequest.FindEvents(EventFilter.ALL, Long.MAX_VALUE, 100),
+                AlertReply.FoundEvents.class)
+            .entries()
+            .stream()
+            .map(HistoryEntry::event)
+            .toList()
             .stream()
             .anyMatch(event -> event.actor().contains(actor) && event.message().contains(subject)));
   }

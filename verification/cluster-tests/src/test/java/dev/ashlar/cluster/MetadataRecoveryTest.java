@@ -11,6 +11,7 @@ import dev.ashlar.client.FileHandle;
 import dev.ashlar.host.admin.RecoveryCompletion;
 import dev.ashlar.master.backup.RecoveredState;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterReply;
@@ -160,7 +161,8 @@ final class MetadataRecoveryTest {
       cluster.run("metadata", "backup", backup.toString()).mustSucceed();
       List<String> holders = holders(fs);
       for (String server : holders) {
-        fs.admin().administer("server-drain", List.of(server));
+        fs.admin()
+            .administer(new AdminRequest.ChangeServer(AdminRequest.ServerChange.DRAIN, server));
       }
       InProcessCluster.await("the drain", () -> Collections.disjoint(holders, holders(fs)));
       cluster.stopMasters();

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.catalog.VolumeRef;
@@ -150,12 +151,12 @@ class VolumeCleanerTest {
         assertEquals(Map.of(), cleaner.failures());
 
         volumes.remove(snapshot);
-        changeAllDisks(fs, "disk-fail", "failed");
+        changeAllDisks(fs, AdminRequest.DiskChange.FAIL, "failed");
         cleaner.round();
         assertEquals(
             ErrorCode.DATA_LOST, ((AshlarException) cleaner.failures().get("volume v")).code());
 
-        changeAllDisks(fs, "disk-resume", "up");
+        changeAllDisks(fs, AdminRequest.DiskChange.RESUME, "up");
         skippedNs = Duration.ofSeconds(30).toNanos();
         InProcessCluster.await(
             "the failure to end",
@@ -167,10 +168,10 @@ class VolumeCleanerTest {
     }
   }
 
-  private static void changeAllDisks(AshlarFileSystem fs, String action, String state)
-      throws AshlarException {
+  private static void changeAllDisks(
+      AshlarFileSystem fs, AdminRequest.DiskChange change, String state) throws AshlarException {
     for (Inventory.Disk disk : fs.admin().inventory().disks()) {
-      fs.admin().administer(action, List.of(disk.id(), "force"));
+      fs.admin().administer(new AdminRequest.ChangeDisk(change, disk.id(), true));
     }
     InProcessCluster.await(
         "all disks to be " + state,

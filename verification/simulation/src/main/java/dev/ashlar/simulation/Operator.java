@@ -4,6 +4,11 @@ import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.health.HealthReason;
+import dev.ashlar.protocol.message.AdminRequest;
+import dev.ashlar.protocol.message.AdminRequest.ChangeDisk;
+import dev.ashlar.protocol.message.AdminRequest.ChangeServer;
+import dev.ashlar.protocol.message.AdminRequest.DiskChange;
+import dev.ashlar.protocol.message.AdminRequest.ServerChange;
 import dev.ashlar.protocol.message.HealthReport;
 import java.util.List;
 import java.util.stream.Stream;
@@ -28,7 +33,22 @@ final class Operator {
    * @param kind "server" or "disk"
    * @param drained the disks that must end up empty
    */
-  private record Action(String kind, String verb, List<String> arguments, List<SimDisk> drained) {}
+  private record Action(AdminRequest begin, AdminRequest end, List<SimDisk> drained) {
+    static Action onServer(ServerChange change, String server, List<SimDisk> drained) {
+      return new Action(
+          new ChangeServer(change, server, false, 90_000, null),
+          new ChangeServer(ServerChange.RESUME, server),
+          drained);
+    }
+
+    static Action drain(SimDisk disk) {
+      String id = DiskName.id(disk.disk());
+      return new Action(
+          new ChangeDisk(DiskChange.DRAIN, id),
+          new ChangeDisk(DiskChange.RESUME, id),
+          List.of(disk));
+    }
+  }
 
   Operator(Cluster cluster, Scheduler scheduler, AuditClient auditor, Plan plan) {
     this.cluster = cluster;
@@ -45,7 +65,7 @@ final class Operator {
       return;
     }
     if (fault.kind() == Fault.Kind.MAINTENANCE) {
-      action = new Action("server", "maintenance", List.of(server.name(), "90000"), List.of());
+      action = Action.onServer(ServerChange.MAINTENANCE, server.name(), List.of());
     } else if (fault.kind() == Fault.Kind.DRAIN) {
       List<SimDisk> disks = server.slots().stream().map(ServerMachine.DiskSlot::disk).toList();
       SimDisk disk = disks.get(fault.a() % disks.size());
@@ -60,8 +80,8 @@ final class Operator {
                           >= policy.width());
       action =
           wholeServer
-              ? new Action("server", "drain", List.of(server.name()), disks)
-              : new Action("disk", "drain", List.of(DiskName.id(disk.disk())), List.of(disk));
+              ? Action.onServer(ServerChange.DRAIN, server.name(), disks)
+              : Action.drain(disk);
     }
   }
 
@@ -71,7 +91,7 @@ final class Operator {
   void act() {
     Action planned = action;
     if (planned != null && !acknowledged) {
-      acknowledged = send(planned.kind() + "-" + planned.verb(), planned.arguments(), S);
+      acknowledged = send(planned.begin(), S);
     }
   }
 
@@ -96,12 +116,12 @@ final class Operator {
         return "drained disk " + DiskName.id(slot.disk().disk()) + " still holds blocks";
       }
     }
-    boolean replaced = planned.kind().equals("disk") && drained.isEmpty();
-    if (replaced || send(planned.kind() + "-resume", planned.arguments().subList(0, 1), 60 * S)) {
+    boolean replaced = planned.begin() instanceof ChangeDisk && drained.isEmpty();
+    if (replaced || send(planned.end(), 60 * S)) {
       action = null;
       acknowledged = false;
     }
-    return "resuming " + planned.kind() + " " + planned.arguments().getFirst();
+    return planned.end().commandLine();
   }
 
   /** Resumes drained disks, clears their records, and restarts servers that report errors. */
@@ -114,9 +134,9 @@ final class Operator {
             .filter(reason.message()::contains)
             .forEach(disk -> {
               if (reason.code().equals("DISK_EVACUATED")) {
-                var _ = send("disk-resume", List.of(disk), S);
+                var _ = send(new ChangeDisk(DiskChange.RESUME, disk), S);
               } else if (reason.code().equals("DISK_ERRORS_RECUR")) {
-                var _ = send("disk-clear", List.of(disk), S);
+                var _ = send(new ChangeDisk(DiskChange.CLEAR, disk), S);
               } else if (reason.code().equals("DISK_ERRORS")) {
                 server.crash(false, S); // quicker than waiting until the errors are old
               }
@@ -129,9 +149,9 @@ final class Operator {
     return cluster.servers().stream().flatMap(server -> server.slots().stream());
   }
 
-  private boolean send(String command, List<String> arguments, long limitNs) {
-    String answer = auditor.runJob((fs, _) -> fs.admin().administer(command, arguments), limitNs);
-    scheduler.note("OPERATOR " + command + " " + arguments + ": " + answer);
+  private boolean send(AdminRequest request, long limitNs) {
+    String answer = auditor.runJob((fs, _) -> fs.admin().administer(request), limitNs);
+    scheduler.note("OPERATOR " + request.commandLine() + ": " + answer);
     return answer != null;
   }
 }

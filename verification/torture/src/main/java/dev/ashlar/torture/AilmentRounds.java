@@ -3,6 +3,7 @@ package dev.ashlar.torture;
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.internal.health.HealthReason;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.torture.faultfs.FaultFs;
@@ -178,7 +179,9 @@ final class AilmentRounds {
         });
     for (Inventory.Disk disk : admin.inventory().disks()) {
       if (disk.drain() != null) {
-        var _ = admin.administer("disk-resume", List.of(disk.id()));
+        var _ =
+            admin.administer(
+                new AdminRequest.ChangeDisk(AdminRequest.DiskChange.RESUME, disk.id()));
       }
     }
     health.awaitClean(workload::requireNoViolation);

@@ -1,5 +1,6 @@
 package dev.ashlar.torture;
 
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.torture.faultfs.Fault;
 import dev.ashlar.torture.faultfs.Fault.Action;
 import dev.ashlar.torture.faultfs.Fault.Effect;
@@ -69,8 +70,8 @@ record FaultInjector(TortureCluster cluster, Workload workload, Random random) {
       case PARTED -> cutOneLink(m);
       case SLOW -> inject(m, new Fault(all(), _ -> true, Effect.SLOW, 40));
       case HANG -> inject(m, new Fault(all(), _ -> true, Effect.HANG, Fault.UNLIMITED));
-      case TRANSFER -> workload.administer("transfer", m.name());
-      case SNAPSHOT -> workload.administer("snapshot");
+      case TRANSFER -> workload.administer(new AdminRequest.TransferLeadership(m.name()));
+      case SNAPSHOT -> workload.administer(new AdminRequest.WriteSnapshot());
       case SYNC_ERROR -> {
         int times = random.nextBoolean() ? 1 : Fault.UNLIMITED;
         inject(m, Fault.errors(Action.SYNC).times(times));
@@ -90,7 +91,7 @@ record FaultInjector(TortureCluster cluster, Workload workload, Random random) {
       case DESTROYED -> {
         m.destroy(List.of(m.faultDisk()), random);
         if (m.master) {
-          workload.administerUntilDone("replace-master", cluster.replaceMaster(m));
+          workload.administerUntilDone(cluster.replaceMaster(m));
         }
         m.start();
       }

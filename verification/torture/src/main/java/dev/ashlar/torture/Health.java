@@ -11,6 +11,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.health.HealthReason;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.DiskHold;
 import java.time.Duration;
@@ -151,7 +152,12 @@ final class Health {
       if (reason.code().equals("DISK_ERRORS_RECUR")) {
         for (ClusterStatus.Disk disk : status().disks()) {
           if (reason.message().contains(DiskName.id(disk.id()))) {
-            var _ = files.admin().administer("disk-clear", List.of(DiskName.id(disk.id())));
+            var _ =
+                files
+                    .admin()
+                    .administer(
+                        new AdminRequest.ChangeDisk(
+                            AdminRequest.DiskChange.CLEAR, DiskName.id(disk.id())));
           }
         }
       }
@@ -204,7 +210,11 @@ final class Health {
 
   private void accept(ClusterStatus.Disk disk) throws AshlarException {
     try {
-      files.admin().administer("disk-accept", List.of(disk.server() + ":" + disk.path(), "force"));
+      files
+          .admin()
+          .administer(
+              new AdminRequest.ChangeDisk(
+                  AdminRequest.DiskChange.ACCEPT, disk.server() + ":" + disk.path(), true));
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NOT_FOUND) { // else released since the status was read
         throw e;

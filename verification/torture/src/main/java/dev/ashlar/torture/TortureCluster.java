@@ -1,5 +1,6 @@
 package dev.ashlar.torture;
 
+import dev.ashlar.protocol.message.AdminRequest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -101,16 +102,17 @@ final class TortureCluster implements AutoCloseable {
    * Configures a replacement, at the same addresses, for a master that lost its disk and so cannot
    * rejoin.
    *
-   * @return the arguments of {@code replace-master}: the old name, the new name and its addresses
+   * @return the request that makes the new master a member
    */
-  List<String> replaceMaster(ServerProcess lost) {
+  AdminRequest replaceMaster(ServerProcess lost) {
     String old = lost.name();
     String name = newMaster();
     masterNames.set(lost.index, name);
     List<String> flags = new ArrayList<>(masterFlags(lost.index, lost.disks().getFirst()));
     flags.add("--join");
     lost.replaceWith(name, command(name, lost.index, flags));
-    return List.of(old, name, network.address(lost.index, 1), network.address(lost.index, 0));
+    return new AdminRequest.ReplaceMaster(
+        old, name, network.address(lost.index, 1), network.address(lost.index, 0));
   }
 
   private List<String> masterFlags(int index, Disk disk) {

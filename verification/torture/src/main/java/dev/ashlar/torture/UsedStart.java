@@ -5,6 +5,7 @@ import dev.ashlar.cli.fill.UsedData;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -39,7 +40,11 @@ record UsedStart(
       victim.kill();
     } else {
       log("a disk of " + victim.name() + " is dead");
-      var _ = files.admin().administer("disk-fail", List.of(DiskName.id(ids[0])));
+      var _ =
+          files
+              .admin()
+              .administer(
+                  new AdminRequest.ChangeDisk(AdminRequest.DiskChange.FAIL, DiskName.id(ids[0])));
     }
     health.awaitDown(lost.size());
     promise.checkDuringFailure();

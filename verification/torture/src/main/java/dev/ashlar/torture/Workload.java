@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
@@ -210,15 +211,15 @@ final class Workload implements AutoCloseable {
   /**
    * Like {@link #administer}, but retries until the action succeeds, and fails the run otherwise.
    */
-  void administerUntilDone(String action, List<String> arguments) {
+  void administerUntilDone(AdminRequest request) {
     actionPending = true;
-    Await.Condition done = () -> !adminClient().admin().administer(action, arguments).isEmpty();
+    Await.Condition done = () -> !adminClient().admin().administer(request).isEmpty();
     Step retry =
         () -> {
-          Await.until("masters " + action + " " + arguments, ADMIN_TIMEOUT, done);
+          Await.until(request.commandLine(), ADMIN_TIMEOUT, done);
           actionPending = false;
         };
-    thread(action, retry).start();
+    thread("admin", retry).start();
   }
 
   /** Whether an action of {@link #administerUntilDone} is still pending. */
@@ -227,19 +228,19 @@ final class Workload implements AutoCloseable {
   }
 
   /** Sends an admin request in the background, because a master that it needs may be down. */
-  void administer(String action, String... arguments) {
+  void administer(AdminRequest request) {
     Thread.ofPlatform()
-        .name("torture-" + action)
+        .name("torture-admin")
         .daemon()
         .start(() -> {
           try {
-            var _ = adminClient().admin().administer(action, List.of(arguments));
+            var _ = adminClient().admin().administer(request);
           } catch (AshlarException e) {
             // The target of a transfer may have been replaced or be behind, and must then not lead.
             boolean invalidTarget =
                 e.code() == ErrorCode.NOT_FOUND || e.code() == ErrorCode.INVALID;
             if (!invalidTarget && !CheckedClient.CRASH_ERRORS.contains(e.code())) {
-              failure.compareAndSet(null, new AssertionError("masters " + action + ": " + e, e));
+              failure.compareAndSet(null, new AssertionError(request.commandLine() + ": " + e, e));
             }
           }
         });

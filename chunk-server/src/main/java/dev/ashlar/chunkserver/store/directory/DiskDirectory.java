@@ -63,6 +63,7 @@ public final class DiskDirectory implements DiskHome {
 
   private static final int SECTOR_BYTES = 512;
   public static final String MANIFEST = "metadata.manifest";
+  public static final String NOTES = "metadata.notes";
   public static final String ARCHIVE = "archive";
   public static final String IDENTITY = "disk.identity";
   private static final String STAMP = "masters.stamp";
@@ -113,7 +114,7 @@ public final class DiskDirectory implements DiskHome {
       if (Files.notExists(directory.resolve(IDENTITY))) {
         requireEmpty(directory); // before the lock file is created
       }
-      LocalFiles.createPrivateDirectory(directory, LOG, INDEX, ARCHIVE, MANIFEST, "metadata.notes");
+      LocalFiles.createPrivateDirectory(directory, LOG, INDEX, ARCHIVE, MANIFEST, NOTES);
       lock = lock(directory, false);
     } catch (AccessDeniedException e) {
       throw denied(directory, e);

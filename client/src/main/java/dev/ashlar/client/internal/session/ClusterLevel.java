@@ -58,4 +58,9 @@ public final class ClusterLevel {
   void requireSupported() throws AshlarException {
     var _ = atLeast(FeatureLevel.PREVIOUS);
   }
+
+  /** Never asks. While it is false, a master may run the previous release. */
+  boolean isKnownToBeLatest() {
+    return known.get() == FeatureLevel.LATEST;
+  }
 }

@@ -9,6 +9,7 @@ import dev.ashlar.protocol.access.RoutineActions;
 import dev.ashlar.protocol.internal.concurrent.Backoff;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.concurrent.Turns;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -22,6 +23,7 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.NodeReply;
 import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.PosixRequest;
+import dev.ashlar.protocol.message.PreviousRequest;
 import dev.ashlar.protocol.rpc.FailoverWatch;
 import dev.ashlar.protocol.rpc.LeaderFinder;
 import dev.ashlar.protocol.rpc.RpcReply;
@@ -39,7 +41,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
-import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -190,8 +192,7 @@ public final class MasterClient implements AutoCloseable {
   }
 
   /** Runs an administrative action. The masters' reports of its progress renew the deadline. */
-  public String administer(MasterRequest.Administer action, Consumer<String> progress)
-      throws AshlarException {
+  public String administer(AdminRequest action, Consumer<String> progress) throws AshlarException {
     Attempts attempts = new Attempts(deadline);
     attempts.progress = progress;
     return expect(attempts.run(action), MasterReply.Text.class, action).text();
@@ -214,27 +215,26 @@ public final class MasterClient implements AutoCloseable {
     }
   }
 
-  private Function<MasterRequest.Submit, MasterRequest> envelope(Command command) {
+  private UnaryOperator<MasterRequest.Submit> envelope(Command command) {
     return isRoutine && (RoutineActions.covers(command) || RoutineActions.replacesVolume(command))
-        ? MasterRequest.SubmitRoutine::new
-        : plain -> plain;
+        ? plain -> plain.acceptingNarrow().asRoutine()
+        : MasterRequest.Submit::acceptingNarrow;
   }
 
   /** Like {@link #submit}, for an allocation that gets its own policy whenever that is writable. */
   public <T extends MasterReply> T submitDecliningNarrowCodes(Command command, Class<T> expected)
       throws AshlarException {
+    return submit(command, expected, deadline, plain -> plain);
+  }
+
+  /** Like {@link #submit}, for an S3 request. */
+  public <T extends MasterReply> T submitForKey(
+      String key, String bucket, Command command, Class<T> expected) throws AshlarException {
     return submit(
         command,
         expected,
         deadline,
-        s -> new MasterRequest.Submit(s.client(), s.seq(), s.ackedBelow(), s.command(), false));
-  }
-
-  /** Like {@link #submit}, in a {@link MasterRequest.SubmitForKey}. */
-  public <T extends MasterReply> T submitForKey(
-      String key, String bucket, Command command, Class<T> expected) throws AshlarException {
-    return submit(
-        command, expected, deadline, plain -> new MasterRequest.SubmitForKey(key, bucket, plain));
+        plain -> plain.acceptingNarrow().forS3(new MasterRequest.S3Origin(key, bucket)));
   }
 
   /**
@@ -243,7 +243,8 @@ public final class MasterClient implements AutoCloseable {
    */
   public <T extends MasterReply> T submitUntilDecided(Command command, Class<T> expected)
       throws AshlarException {
-    return submit(command, expected, Duration.ofNanos(Long.MAX_VALUE), plain -> plain);
+    return submit(
+        command, expected, Duration.ofNanos(Long.MAX_VALUE), MasterRequest.Submit::acceptingNarrow);
   }
 
   public FilesCommitted commit(CommitFiles commit) throws AshlarException {
@@ -289,7 +290,7 @@ public final class MasterClient implements AutoCloseable {
       Command command,
       Class<T> expected,
       Duration limit,
-      Function<MasterRequest.Submit, MasterRequest> envelope)
+      UnaryOperator<MasterRequest.Submit> envelope)
       throws AshlarException {
     Session current = session();
     try {
@@ -311,12 +312,12 @@ public final class MasterClient implements AutoCloseable {
       Command command,
       Class<T> expected,
       Attempts attempts,
-      Function<MasterRequest.Submit, MasterRequest> envelope)
+      UnaryOperator<MasterRequest.Submit> envelope)
       throws AshlarException {
     long seq = s.window.begin();
     try {
       MasterRequest.Submit request =
-          new MasterRequest.Submit(s.client, seq, s.window.ackedBelow(), command, true);
+          new MasterRequest.Submit(s.client, seq, s.window.ackedBelow(), command);
       T reply = expect(attempts.run(envelope.apply(request)), expected, request);
       if (changesContent(command)) {
         commitSteps.increment();
@@ -521,11 +522,8 @@ public final class MasterClient implements AutoCloseable {
     }
 
     Message run(MasterRequest request) throws AshlarException {
-      boolean isCommand =
-          request instanceof MasterRequest.Submit
-              || request instanceof MasterRequest.SubmitForKey
-              || request instanceof MasterRequest.SubmitRoutine;
-      isChange = isCommand || request instanceof MasterRequest.Administer;
+      boolean isCommand = request instanceof MasterRequest.Submit;
+      isChange = isCommand || request instanceof AdminRequest;
       while (true) {
         if (closed && !closing) {
           AshlarException over =
@@ -537,7 +535,7 @@ public final class MasterClient implements AutoCloseable {
         if (finder.isGuess(master) && !confirm(master)) {
           continue;
         }
-        if (!(request instanceof MasterRequest.Administer)) {
+        if (!(request instanceof AdminRequest)) {
           outages.sending(master);
         }
         try (RpcReply reply = call(master, request)) {
@@ -586,10 +584,11 @@ public final class MasterClient implements AutoCloseable {
     }
 
     private RpcReply call(String master, MasterRequest request) throws AshlarException {
-      if (request instanceof MasterRequest.Administer) {
+      Message message = level.isKnownToBeLatest() ? request : PreviousRequest.of(request);
+      if (request instanceof AdminRequest) {
         // It may take minutes, and another master would start it over.
         try {
-          return transport.call(world, master, request, remaining());
+          return transport.call(world, master, message, remaining());
         } finally {
           lastStepNs = world.nanoTime();
         }
@@ -601,8 +600,8 @@ public final class MasterClient implements AutoCloseable {
       Duration timeout = shorter(tryTimeout, remaining());
       boolean longPoll = request instanceof PosixRequest;
       return longPoll || sent > 0
-          ? transport.call(world, master, request, timeout)
-          : failover.call(master, request, timeout);
+          ? transport.call(world, master, message, timeout)
+          : failover.call(master, message, timeout);
     }
 
     /** Fails once a master has refused the connection and no other one is usable. */

@@ -86,8 +86,6 @@ public final class RoleTable {
   private static Object unwrap(Message message) {
     return switch (message) {
       case MasterRequest.Submit submit -> submit.command().unguarded();
-      case MasterRequest.SubmitForKey forKey -> unwrap(forKey.submit());
-      case MasterRequest.SubmitRoutine routine -> unwrap(routine.submit());
       case StaleRequest stale -> stale.query();
       case CommittedRequest committed -> committed.query();
       case NodeRequest.Query wrapper when wrapper.query() != null -> unwrap(wrapper.query());

@@ -12,9 +12,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Replies to an {@link AlertRequest}. */
 public sealed interface AlertReply extends MonitorReply.Alert {
-  /** Newest first. */
-  @Tag(5120)
-  record Events(List<Event> events) implements AlertReply {}
 
   /** Newest first. */
   @Tag(7450)

@@ -12,17 +12,16 @@ import java.util.List;
  * servers.
  */
 public sealed interface AlertRequest extends MonitorRequest.Alert {
-  /** The newest events with an id below {@code before}. Answered by {@link AlertReply.Events}. */
-  @Tag(5110)
-  @Needs(Privilege.OBSERVE)
-  record ListEvents(long sinceMs, long before, int limit) implements AlertRequest {
-    public static final int MAX_LIMIT = 250;
-  }
 
-  /** Like {@link ListEvents}, with a filter. Answered by {@link AlertReply.FoundEvents}. */
+  /**
+   * The newest matching events with an id below {@code before}. Answered by {@link
+   * AlertReply.FoundEvents}.
+   */
   @Tag(7401)
   @Needs(Privilege.OBSERVE)
-  record FindEvents(EventFilter filter, long before, int limit) implements AlertRequest {}
+  record FindEvents(EventFilter filter, long before, int limit) implements AlertRequest {
+    public static final int MAX_LIMIT = 250;
+  }
 
   /**
    * Adds a target with options, or replaces the options of the target with the same address.

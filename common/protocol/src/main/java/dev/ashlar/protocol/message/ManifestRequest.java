@@ -4,16 +4,11 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.codec.Tag;
 
 /**
- * Requests about the {@link BackupManifest} and the recovery notes of one disk. They need no token,
- * and so no master.
+ * Requests for the {@link BackupManifest} and the recovery notes that an old release has left on a
+ * disk. They need no token, and so no master.
  */
 public sealed interface ManifestRequest extends ChunkRequest.Backup {
   long disk();
-
-  /** Replaces the manifest durably. Answered by an empty {@link ChunkReply.Manifest}. */
-  @Tag(3120)
-  @Needs(Privilege.OBSERVE)
-  record WriteManifest(long disk, BackupManifest manifest) implements ManifestRequest {}
 
   /** Answered by {@link ChunkReply.Manifest}. */
   @Tag(3121)
@@ -30,9 +25,4 @@ public sealed interface ManifestRequest extends ChunkRequest.Backup {
   @Tag(4193)
   @Needs(Privilege.MASTER)
   record ReadNotes(long disk) implements ManifestRequest {}
-
-  /** Replaces the notes durably. Answered by an empty {@link ChunkReply.Notes}. */
-  @Tag(4194)
-  @Needs(Privilege.MASTER)
-  record WriteNotes(long disk, RecoveryNotes notes) implements ManifestRequest {}
 }

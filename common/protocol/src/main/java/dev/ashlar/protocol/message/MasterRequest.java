@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.codec.OptionalTail;
 import dev.ashlar.protocol.codec.RetiredTags;
 import dev.ashlar.protocol.codec.Tag;
 import dev.ashlar.protocol.internal.disk.DiskCondition;
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * Requests to a master, from clients and chunk servers. Queries are linearizable unless stated
  * otherwise.
  */
-@RetiredTags({108, 111, 112, 118, 119, 121})
+@RetiredTags({108, 111, 112, 118, 119, 121, 3111, 3120, 4194, 5110})
 public sealed interface MasterRequest extends Message {
   /**
    * Submits a command for exactly-once execution: (client, seq) identifies it across retries,
@@ -23,30 +24,43 @@ public sealed interface MasterRequest extends Message {
    * @param ackedBelow the client has received the replies to all lower numbers, so their results
    *     can be discarded
    * @param acceptsNarrow whether the client can follow an offer of a narrower code
+   * @param routine whether a snapshot schedule or a replication round sends the command. If it only
+   *     concerns snapshots, the history records it as routine
    */
   @Tag(100)
-  record Submit(long client, long seq, long ackedBelow, Command command, boolean acceptsNarrow)
+  record Submit(
+      long client,
+      long seq,
+      long ackedBelow,
+      Command command,
+      boolean acceptsNarrow,
+      @OptionalTail boolean routine,
+      @Nullable S3Origin s3)
       implements MasterRequest {
     public Submit(long client, long seq, long ackedBelow, Command command) {
-      this(client, seq, ackedBelow, command, false);
+      this(client, seq, ackedBelow, command, false, false, null);
+    }
+
+    public Submit acceptingNarrow() {
+      return new Submit(client, seq, ackedBelow, command, true, routine, s3);
+    }
+
+    public Submit asRoutine() {
+      return new Submit(client, seq, ackedBelow, command, acceptsNarrow, true, s3);
+    }
+
+    public Submit forS3(S3Origin origin) {
+      return new Submit(client, seq, ackedBelow, command, acceptsNarrow, routine, origin);
     }
   }
 
   /**
-   * A command that a gateway sends for an S3 request. The leader only records the names, in the
+   * The S3 request for which a gateway sends a command. The leader only records the names, in the
    * audit log and the history.
    *
    * @param key the name of the access key
    */
-  @Tag(5300)
-  record SubmitForKey(String key, String bucket, Submit submit) implements MasterRequest {}
-
-  /**
-   * A command of a snapshot schedule or a replication round. If it only concerns snapshots, the
-   * history records it as routine.
-   */
-  @Tag(7400)
-  record SubmitRoutine(Submit submit) implements MasterRequest {}
+  record S3Origin(String key, String bucket) {}
 
   /**
    * Walks an absolute path, following symbolic links on the way (and at the end if {@code
@@ -168,14 +182,8 @@ public sealed interface MasterRequest extends Message {
   /** Long polls and stale reads. */
   sealed interface Posix extends MasterRequest permits PosixRequest, StaleRequest {}
 
-  /**
-   * Administration of the masters: {@code snapshot}, {@code transfer PEER}, {@code add-master PEER
-   * RAFT-ADDRESS CLIENT-ADDRESS}, {@code remove-master PEER}, {@code replace-master OLD NEW
-   * RAFT-ADDRESS CLIENT-ADDRESS}. Answered by Text.
-   */
-  @Tag(115)
-  @Needs(Privilege.ADMIN)
-  record Administer(String action, List<String> arguments) implements MasterRequest {}
+  /** An admin's changes of the servers, disks and masters. */
+  sealed interface Admin extends MasterRequest permits AdminRequest {}
 
   /**
    * Sent by a master to another before it joins or forms a cluster, and so cannot vote. Answered by

@@ -5,4 +5,4 @@ package dev.ashlar.protocol.message;
  * masters, from 300 their replies, from 500 requests to chunk servers, from 600 their replies.
  */
 public sealed interface Message
-    permits MasterRequest, MasterReply, ChunkRequest, ChunkReply, ErrorReply {}
+    permits MasterRequest, MasterReply, ChunkRequest, ChunkReply, ErrorReply, PreviousRequest {}

@@ -14,10 +14,14 @@ public final class Messages {
 
   /** Fails if bytes follow the message. */
   public static Message decode(byte[] bytes) throws DecodeException {
-    return RecordCodec.decodeTagged(Message.class, bytes);
+    return present(RecordCodec.decodeTagged(Message.class, bytes));
   }
 
   public static Message decode(ByteBuffer in) throws DecodeException {
-    return RecordCodec.decodeTagged(Message.class, in);
+    return present(RecordCodec.decodeTagged(Message.class, in));
+  }
+
+  private static Message present(Message message) throws DecodeException {
+    return message instanceof PreviousRequest previous ? previous.present() : message;
   }
 }

@@ -87,13 +87,10 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
 
   /**
    * The heartbeat of a master's maintenance process. Answered by {@link MonitorReply.Assignment}.
-   *
-   * @param backupEveryMs how often it takes a metadata backup; 0 for never, as from release 0.7.0
    */
   @Tag(4198)
   @Needs(Privilege.MASTER)
-  record CheckIn(String master, List<ReportJob> jobs, long backupEveryMs)
-      implements MonitorRequest {
+  record CheckIn(String master, List<ReportJob> jobs) implements MonitorRequest {
     /** An assignment ends this long after the check-in. */
     public static final Duration TIMEOUT = Duration.ofSeconds(5);
   }

@@ -63,15 +63,6 @@ public sealed interface RecoveryRequest extends MasterRequest.Recovery {
     public static final Duration DEFAULT = Duration.ofHours(24);
   }
 
-  /**
-   * Turns a leased file without a name into the newest backup on the cluster's own disks, and drops
-   * all but the previous one. Answered by {@link MasterReply.Done}.
-   */
-  @Tag(3111)
-  @Needs(Privilege.OBSERVE)
-  record KeepBackup(long backup, long inode, RecoveryReply.BackupInfo info)
-      implements RecoveryRequest {}
-
   /** Answered by {@link RecoveryReply.Protection}. */
   @Tag(3112)
   @Needs(Privilege.READ_ALL)

@@ -147,14 +147,8 @@ final class ServerRequest implements RpcRequest {
 
   private void report(Message reply, long replyBytes) {
     if (observer != null) {
-      Message sent =
-          switch (message) {
-            case MasterRequest.SubmitForKey forKey -> forKey.submit();
-            case MasterRequest.SubmitRoutine routine -> routine.submit();
-            case null, default -> message;
-          };
       Object operation =
-          sent instanceof MasterRequest.Submit submit ? submit.command().unguarded() : sent;
+          message instanceof MasterRequest.Submit submit ? submit.command().unguarded() : message;
       observer.completed(
           operation.getClass().getSimpleName(),
           System.nanoTime() - arrivedNs,

@@ -73,7 +73,7 @@ class RoleTableTest {
   private static final String REPLICATE =
       "CreateAccessKey CreateLimitedKey RemoveAccessKey ExportAccessKeys SetReplicatedQuota ";
   private static final String BACKUP =
-      " ReadBackup PinBackup KeepBackup WriteManifest TestArchive ListArchive ReadArchive GetMasterPosition";
+      " ReadBackup PinBackup TestArchive ListArchive ReadArchive GetMasterPosition";
 
   @Test
   void clients() {
@@ -105,10 +105,11 @@ class RoleTableTest {
             + "ListAccessKeys ListKeyLimits "
             + "LocateRemains AcceptLoss NoteOutcome RepairBlock AcceptRecovery PurgeRecovery "
             + "RevokeHost "
-            + "Administer Upgrade Start Accept Purge Revoke RotateKeys SalvageJournal GetConsole"
+            + "ChangeServer ChangeDisk SetDefaultPolicy WriteSnapshot TransferLeadership AddMaster"
+            + " RemoveMaster ReplaceMaster Upgrade Start Accept Purge Revoke RotateKeys SalvageJournal GetConsole"
             + " ListCredentials SetQuota ReadManifest ReadBackupBlock"
             + " GetProgressOfMaster"
-            + " ListEvents AddTarget RemoveTarget ListTargets TestTarget Acknowledge NameCluster"
+            + " AddTarget RemoveTarget ListTargets TestTarget Acknowledge NameCluster"
             + " FindEvents ConfigureTarget ListFailures"
             + BACKUP);
   }
@@ -121,8 +122,8 @@ class RoleTableTest {
             + WRITE
             + SCAN
             + OBJECTS
-            + "ReplaceSnapshot Introduce Join CheckIn ReportVolumes AppendArchive DeleteArchive ReadNotes WriteNotes FenceJournal DeleteJournal"
-            + " FoldJournal ListEvents FindEvents PollDeliveries AnnounceMaster GetMasterTold GetServerTold"
+            + "ReplaceSnapshot Introduce Join CheckIn ReportVolumes AppendArchive DeleteArchive ReadNotes FenceJournal DeleteJournal"
+            + " FoldJournal FindEvents PollDeliveries AnnounceMaster GetMasterTold GetServerTold"
             + " ReadRestored RejoinMaster GetProgressOfMaster CallBack SurveyLinks CallMaster"
             + BACKUP);
     assertAllows(
@@ -163,8 +164,9 @@ class RoleTableTest {
   void commandForAKeyNeedsItsOwnPrivilege() {
     var submit = new MasterRequest.Submit(1, 1, 1, new ObjectCommand.RemoveAccessKey("id"));
     assertEquals(
-        Privilege.REPLICATE, RoleTable.required(new MasterRequest.SubmitForKey("k", "b", submit)));
-    assertEquals(Privilege.REPLICATE, RoleTable.required(new MasterRequest.SubmitRoutine(submit)));
+        Privilege.REPLICATE,
+        RoleTable.required(submit.forS3(new MasterRequest.S3Origin("k", "b"))));
+    assertEquals(Privilege.REPLICATE, RoleTable.required(submit.asRoutine()));
   }
 
   private static void assertAllows(PeerIdentity peer, String expected) {
@@ -194,8 +196,6 @@ class RoleTableTest {
     List<Message> samples = new ArrayList<>();
     RandomRecords.members(Message.class)
         .forEach(type -> samples.add((Message) random.record(type)));
-    samples.removeIf(MasterRequest.SubmitForKey.class::isInstance); // it has a test of its own
-    samples.removeIf(MasterRequest.SubmitRoutine.class::isInstance); // likewise
     // A query needs the privilege of the request that it wraps.
     samples.replaceAll(
         m -> m instanceof NodeRequest.Query ? new NodeRequest.Query(1, List.of(), null) : m);

@@ -79,9 +79,10 @@ class RecordCodecTest {
     String submit = " fe ff ff ff ff ff ff ff ff 01 0e 0c 03 0a 02 03 c3 a9 7a da 07 d0 0f 00";
     Command mkdir = new Command.Mkdir(1, "\u00e9z", 0755, 1000, 0);
     assertGolden(
-        "64 19" + submit + " 01", new MasterRequest.Submit(Long.MAX_VALUE, 7, 6, mkdir, true));
+        "64 19" + submit + " 01",
+        new MasterRequest.Submit(Long.MAX_VALUE, 7, 6, mkdir).acceptingNarrow());
     assertEquals(
-        new MasterRequest.Submit(Long.MAX_VALUE, 7, 6, mkdir, false),
+        new MasterRequest.Submit(Long.MAX_VALUE, 7, 6, mkdir),
         RecordCodec.decodeTagged(Message.class, ByteBuffer.wrap(hex("64 18" + submit))));
     assertGolden(
         "f6 03 18 03 24 04 0a 16 0c 24 04 02 00 12 d0 0f 02 03 01 02 03 80 80 08 80 80 04",

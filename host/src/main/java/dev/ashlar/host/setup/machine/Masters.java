@@ -8,6 +8,7 @@ import dev.ashlar.host.admin.Confirmation;
 import dev.ashlar.host.admin.RecoveryCompletion;
 import dev.ashlar.host.admin.RecoverySources;
 import dev.ashlar.protocol.internal.disk.DiskDetails;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.HealthReport;
@@ -20,7 +21,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Consumer;
 
 /** The requests that the set-up commands send to a cluster. */
 public interface Masters extends AutoCloseable {
@@ -55,7 +55,7 @@ public interface Masters extends AutoCloseable {
   String diskProgress(String serverAddress);
 
   /** Returns the leader's message. */
-  String administer(String action, List<String> arguments) throws IOException;
+  String administer(AdminRequest request) throws IOException;
 
   /** A time of issue that covers the present credentials of a name, whichever clock is ahead. */
   long issuedUntilMs(String name) throws IOException;
@@ -63,7 +63,8 @@ public interface Masters extends AutoCloseable {
   /** Returns the time of issue up to which the name is revoked. It needs feature level 8. */
   long revoke(KnownHost host, long issuedUntilMs) throws IOException;
 
-  void backUp(Consumer<String> warnings) throws IOException;
+  /** Waits until the disks have every change of the metadata. */
+  void awaitArchive() throws IOException;
 
   /** Whether the cluster is read-only until its older metadata is accepted. */
   boolean isHeld() throws IOException;

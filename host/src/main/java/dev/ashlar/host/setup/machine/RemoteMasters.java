@@ -18,7 +18,6 @@ import dev.ashlar.host.admin.RecoverySources;
 import dev.ashlar.host.admin.RecoverySurvey;
 import dev.ashlar.host.admin.RunningMasters;
 import dev.ashlar.maintenance.ArchiveWaits;
-import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -28,6 +27,7 @@ import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.job.ProgressMeter;
 import dev.ashlar.protocol.internal.notify.NotifyTarget;
 import dev.ashlar.protocol.internal.process.ClientProcess;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Attr;
@@ -49,7 +49,6 @@ import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -57,7 +56,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /** The masters of a real cluster, reached through the client. */
@@ -185,8 +183,8 @@ public record RemoteMasters(AshlarFileSystem fs, List<String> addresses) impleme
   }
 
   @Override
-  public String administer(String action, List<String> arguments) throws IOException {
-    return fs.admin().administer(action, arguments);
+  public String administer(AdminRequest request) throws IOException {
+    return fs.admin().administer(request);
   }
 
   @Override
@@ -203,15 +201,8 @@ public record RemoteMasters(AshlarFileSystem fs, List<String> addresses) impleme
   }
 
   @Override
-  public void backUp(Consumer<String> warnings) throws IOException {
-    if (new ArchiveWaits(fs.admin()).awaitCurrent().isEmpty()) {
-      var _ =
-          StoredBackup.take(
-              fs.admin(),
-              new SecureRandom().nextLong(),
-              RecoveryRequest.PinBackup.DEFAULT,
-              warnings);
-    }
+  public void awaitArchive() throws IOException {
+    var _ = new ArchiveWaits(fs.admin()).awaitCurrent();
   }
 
   @Override

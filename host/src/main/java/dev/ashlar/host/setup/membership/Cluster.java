@@ -26,6 +26,7 @@ import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.text.ShellWords;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
@@ -213,13 +214,16 @@ public final class Cluster implements AutoCloseable {
   public void beginMaintenance(String server, Duration duration) throws IOException {
     var _ =
         masters.administer(
-            "server-maintenance", List.of(server, Long.toString(duration.toMillis()), "force"));
+            new AdminRequest.ChangeServer(
+                AdminRequest.ServerChange.MAINTENANCE, server, true, duration.toMillis(), null));
   }
 
   /** Without maintenance, the same request would end a drain. */
   public void endMaintenance(String server) throws IOException {
     if (server(server).filter(known -> known.maintenanceLeftMs() > 0).isPresent()) {
-      var _ = masters.administer("server-resume", List.of(server));
+      var _ =
+          masters.administer(
+              new AdminRequest.ChangeServer(AdminRequest.ServerChange.RESUME, server));
     }
   }
 
@@ -319,7 +323,10 @@ public final class Cluster implements AutoCloseable {
         var _ =
             Calls.attempt(
                 () -> {
-                  var _ = masters.administer("disk-resume", List.of(server + ":" + disk.path()));
+                  var _ =
+                      masters.administer(
+                          new AdminRequest.ChangeDisk(
+                              AdminRequest.DiskChange.RESUME, server + ":" + disk.path()));
                 },
                 ErrorCode.NOT_FOUND);
       }

@@ -14,7 +14,6 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.RecoveryReply.DiskBackup;
-import dev.ashlar.protocol.message.RecoveryRequest;
 import java.util.List;
 import java.util.Optional;
 
@@ -109,7 +108,7 @@ public record BackupCommands(Changes c) {
   }
 
   /** Keeps a backup as a deleted, pinned file, whose chunks never move from under the manifest. */
-  private void keep(RecoveryRequest.KeepBackup m) {
+  private void keep(BackupLogCommand.KeptFile m) {
     if (stored(c).stream().anyMatch(backup -> backup.inode() == m.inode())) {
       return;
     }

@@ -1,7 +1,7 @@
 package dev.ashlar.master.state.log;
 
 import dev.ashlar.protocol.codec.Tag;
-import dev.ashlar.protocol.message.RecoveryRequest;
+import dev.ashlar.protocol.message.RecoveryReply;
 
 /**
  * The leader's commands on metadata backups, which are named by the random id that their reader
@@ -33,5 +33,8 @@ public sealed interface BackupLogCommand extends LogCommand.Backup {
   record DropDiskBackups(long beforeIndex) implements BackupLogCommand {}
 
   @Tag(3113)
-  record Keep(RecoveryRequest.KeepBackup request) implements BackupLogCommand {}
+  record Keep(KeptFile request) implements BackupLogCommand {}
+
+  /** A file without a name that an old release has stored as a backup of the metadata. */
+  record KeptFile(long backup, long inode, RecoveryReply.BackupInfo info) {}
 }

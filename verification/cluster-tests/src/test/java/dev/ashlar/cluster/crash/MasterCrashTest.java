@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.cluster.crash.MasterStates.State;
 import dev.ashlar.master.config.MasterConfig.Peer;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.faultfs.FaultFs;
 import dev.ashlar.torture.faultfs.Recording;
@@ -127,12 +128,12 @@ final class MasterCrashTest {
       try (NameClient client = new NameClient(List.of(me.clientAddress()))) {
         try (MasterProgram _ = MasterProgram.start("m1", masterDir, List.of(me), log)) {
           steps(client, clock, COMMANDS);
-          var _ = client.administer("snapshot");
+          var _ = client.administer(new AdminRequest.WriteSnapshot());
           steps(client, clock, 2);
         }
         try (MasterProgram _ = MasterProgram.start("m1", masterDir, List.of(me), log)) {
           steps(client, clock, 3);
-          var _ = client.administer("snapshot");
+          var _ = client.administer(new AdminRequest.WriteSnapshot());
           steps(client, clock, 2);
         }
       } catch (Exception | AssertionError e) {

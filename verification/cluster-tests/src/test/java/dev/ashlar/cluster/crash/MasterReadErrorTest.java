@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.master.config.MasterConfig.Peer;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import dev.ashlar.torture.faultfs.Fault;
@@ -48,7 +49,7 @@ final class MasterReadErrorTest {
       }
       try (MasterProgram _ = start(fs, log)) {
         model.work(client, 4);
-        var _ = client.administer("snapshot");
+        var _ = client.administer(new AdminRequest.WriteSnapshot());
         model.work(client, 4);
       }
       MasterProgram.cutLog(fs.mountPoint());
@@ -56,7 +57,7 @@ final class MasterReadErrorTest {
       makeUnreadable(fs, SNAPSHOT);
       try (MasterProgram _ = start(fs, log)) { // starts from its store, and takes a new snapshot
         model.work(client, 4);
-        var _ = client.administer("snapshot");
+        var _ = client.administer(new AdminRequest.WriteSnapshot());
       }
 
       Reboot.simulate(fs.mountPoint());

@@ -1,6 +1,7 @@
 package dev.ashlar.cluster.crash;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
@@ -57,8 +58,8 @@ final class NameClient implements AutoCloseable {
     return ((MasterReply.AttrReply) call(new MasterRequest.Lookup(Attr.ROOT, name))).attr().inode();
   }
 
-  Message administer(String action, String... arguments) throws AshlarException {
-    return call(new MasterRequest.Administer(action, List.of(arguments)));
+  Message administer(AdminRequest request) throws AshlarException {
+    return call(request);
   }
 
   private Message call(MasterRequest request) throws AshlarException {

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.ashlar.cluster.crash.MasterStates.State;
 import dev.ashlar.master.config.MasterConfig.Peer;
 import dev.ashlar.master.server.MasterServer;
+import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import dev.ashlar.torture.faultfs.FaultFs;
@@ -160,7 +161,7 @@ final class SnapshotCrashTest {
     Await.until(
         "the follower catches up and leads",
         LIMIT,
-        () -> client.administer("transfer", FOLLOWER) != null);
+        () -> client.administer(new AdminRequest.TransferLeadership(FOLLOWER)) != null);
   }
 
   /**
