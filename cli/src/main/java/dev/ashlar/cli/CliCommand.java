@@ -40,4 +40,14 @@ public interface CliCommand {
   default boolean takesFileNames() {
     return false;
   }
+
+  /** Describes the action that the operands select, or else the whole command. */
+  default Description describe(List<String> operands) {
+    return new Description(
+        (name() + " " + arguments()).strip(),
+        summary(),
+        details(),
+        CommandOptions.withTimeLimit(options().getOptions()),
+        examples());
+  }
 }

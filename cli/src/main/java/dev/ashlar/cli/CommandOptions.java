@@ -7,13 +7,28 @@ import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
 
 /** Helpers that declare options and validate common operands. */
 public final class CommandOptions {
+  /** The {@code --timeout} of every command that takes {@code --json} and has none of its own. */
+  public static final Option TIME_LIMIT =
+      value("timeout", "TIME", "fail if the command has not ended after this time");
+
   private CommandOptions() {}
+
+  /** Adds {@link #TIME_LIMIT} to those of a command or an action, if it applies. */
+  public static List<Option> withTimeLimit(Collection<Option> options) {
+    List<Option> all = new ArrayList<>(options);
+    if (!all.contains(TIME_LIMIT)
+        && all.stream().anyMatch(each -> "json".equals(each.getLongOpt()))) {
+      all.add(TIME_LIMIT);
+    }
+    return all;
+  }
 
   /** An option with a value, by its long name only. */
   public static Option value(String name, String argument, String description) {

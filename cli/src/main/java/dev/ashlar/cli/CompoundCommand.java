@@ -99,10 +99,11 @@ public abstract class CompoundCommand extends DescribedCommand {
     return (name() + " " + action.name()).strip();
   }
 
-  Description describe(List<String> operands) {
+  @Override
+  public Description describe(List<String> operands) {
     Optional<Action> selected = match(operands).map(Match::action);
     List<Option> options = new ArrayList<>(ClusterOptions.all().getOptions());
-    selected.ifPresent(action -> options.addAll(TimeLimit.addTo(action.options())));
+    selected.ifPresent(action -> options.addAll(CommandOptions.withTimeLimit(action.options())));
     return selected
         .filter(action -> !action.name().isEmpty())
         .map(action -> actionPage(action, options))

@@ -148,7 +148,7 @@ public final class Program {
     if (command.isEmpty()) {
       return unknown(words.getFirst());
     }
-    HelpPage.print(Description.of(command.get(), words.subList(1, words.size())), terminal.out());
+    HelpPage.print(command.get().describe(words.subList(1, words.size())), terminal.out());
     return ExitCode.GOOD;
   }
 
@@ -240,7 +240,7 @@ public final class Program {
   }
 
   private int help(CliCommand command, List<String> arguments) {
-    HelpPage.print(Description.of(command, operands(command, arguments)), terminal.out());
+    HelpPage.print(command.describe(operands(command, arguments)), terminal.out());
     return ExitCode.GOOD;
   }
 
@@ -259,7 +259,7 @@ public final class Program {
   public static CommandLine parse(CliCommand command, List<String> arguments)
       throws UsageException {
     Options options = new Options();
-    for (Option o : TimeLimit.addTo(command.options().getOptions())) {
+    for (Option o : CommandOptions.withTimeLimit(command.options().getOptions())) {
       options.addOption((Option) o.clone()); // commons-cli keeps parsed values inside
     }
     if (!options.hasLongOption("credentials")) { // so that a script can pass it to every command

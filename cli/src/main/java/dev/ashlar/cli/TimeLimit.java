@@ -5,32 +5,17 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collection;
-import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import org.apache.commons.cli.CommandLine;
-import org.apache.commons.cli.Option;
 
-/** The {@code --timeout} of every command that takes {@code --json} and has none of its own. */
+/** Enforces {@link CommandOptions#TIME_LIMIT}. */
 public final class TimeLimit {
-  public static final Option OPTION =
-      CommandOptions.value("timeout", "TIME", "fail if the command has not ended after this time");
 
   private TimeLimit() {}
-
-  /** Adds the option to those of a command or an action, if it applies. */
-  public static List<Option> addTo(Collection<Option> options) {
-    List<Option> all = new ArrayList<>(options);
-    if (!all.contains(OPTION) && all.stream().anyMatch(each -> "json".equals(each.getLongOpt()))) {
-      all.add(OPTION);
-    }
-    return all;
-  }
 
   /** Runs a command, and abandons it when its time is over. */
   public static int run(CliCommand command, Invocation in)
@@ -38,8 +23,9 @@ public final class TimeLimit {
     if (!in.has("timeout")) {
       return command.run(in);
     }
-    if (Description.of(command, in.operands()).options().stream()
-        .noneMatch(option -> OPTION.getDescription().equals(option.getDescription()))) {
+    if (command.describe(in.operands()).options().stream()
+        .noneMatch(
+            option -> CommandOptions.TIME_LIMIT.getDescription().equals(option.getDescription()))) {
       return command.run(in);
     }
     Duration limit = in.duration("timeout", Duration.ZERO);
@@ -49,7 +35,7 @@ public final class TimeLimit {
     CommandLine.Builder rest = CommandLine.builder();
     in.operands().forEach(rest::addArg);
     Stream.of(in.line().getOptions())
-        .filter(given -> !given.equals(OPTION))
+        .filter(given -> !given.equals(CommandOptions.TIME_LIMIT))
         .forEach(rest::addOption);
     FutureTask<Integer> task =
         new FutureTask<>(() -> command.run(new Invocation(rest.get(), in.terminal())));

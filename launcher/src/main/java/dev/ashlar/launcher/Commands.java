@@ -12,7 +12,6 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.admin.DiskCommand;
 import dev.ashlar.cli.command.ClientCommands;
 import dev.ashlar.cli.fill.FillCommand;
-import dev.ashlar.cli.fsck.VolumeLossLocator;
 import dev.ashlar.cli.replication.PromoteCommand;
 import dev.ashlar.cli.replication.ReplicateCommand;
 import dev.ashlar.host.admin.MetadataCommand;
@@ -50,7 +49,7 @@ public final class Commands {
   private final Map<String, CliCommand> byName = new HashMap<>();
 
   private Commands() {
-    ClientCommands.sections(new VolumeLossLocator()).forEach(section -> add(section.commands()));
+    ClientCommands.sections().forEach(section -> add(section.commands()));
     add(ToolCommand.ALL);
     add(
         List.of(

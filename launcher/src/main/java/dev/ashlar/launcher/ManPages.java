@@ -60,7 +60,7 @@ public final class ManPages {
   }
 
   private String commandPage(CliCommand command, Set<String> names) {
-    Description all = Description.of(command, List.of());
+    Description all = command.describe(List.of());
     line(
         ".TH "
             + escape("ASHLAR-" + command.name().toUpperCase(Locale.ROOT))
@@ -125,7 +125,7 @@ public final class ManPages {
     line(".SH ACTIONS");
     for (Action action : command.subcommands()) {
       if (!action.name().isEmpty()) {
-        Description one = Description.of(command, List.of(action.name().split(" ", -1)));
+        Description one = command.describe(List.of(action.name().split(" ", -1)));
         line(".SS " + escape(one.usage()));
         line(escape((sentence(one.summary()) + " " + one.details()).strip()));
         options(

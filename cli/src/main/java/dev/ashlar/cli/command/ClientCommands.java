@@ -25,7 +25,6 @@ import dev.ashlar.cli.files.RmCommand;
 import dev.ashlar.cli.files.StatCommand;
 import dev.ashlar.cli.files.WatchCommand;
 import dev.ashlar.cli.fsck.FsckCommand;
-import dev.ashlar.cli.fsck.VolumeLoss;
 import dev.ashlar.cli.lock.LockCommand;
 import dev.ashlar.cli.notify.NotifyCommand;
 import dev.ashlar.cli.repair.RepairCommand;
@@ -40,20 +39,12 @@ import dev.ashlar.cli.status.StatusCommand;
 import dev.ashlar.cli.status.WaitHealthyCommand;
 import dev.ashlar.cli.sync.SyncCommand;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
-/** Lists the commands of this package, grouped as on the help page. */
+/** Lists the commands of this module, grouped as on the help page. */
 public final class ClientCommands {
   private ClientCommands() {}
 
   public static List<Program.Section> sections() {
-    return sections(null);
-  }
-
-  /**
-   * @param volumes lets fsck name the lost offsets of volumes
-   */
-  public static List<Program.Section> sections(VolumeLoss.@Nullable Locator volumes) {
     return List.of(
         new Program.Section(
             "Files",
@@ -89,8 +80,8 @@ public final class ClientCommands {
                 new NotifyCommand(),
                 new JobsCommand(),
                 new RiskCommand(),
-                new FsckCommand(volumes),
-                new RepairCommand(volumes),
+                new FsckCommand(),
+                new RepairCommand(),
                 new UpgradeCommand(),
                 new ScrubCommand(),
                 new JournalsCommand(),

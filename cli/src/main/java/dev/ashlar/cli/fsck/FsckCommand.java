@@ -32,13 +32,8 @@ import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar fsck}: runs {@link Fsck} and prints its report. */
 public final class FsckCommand extends DescribedCommand {
-  private final VolumeLoss.@Nullable Locator volumes;
 
   public FsckCommand() {
-    this(null);
-  }
-
-  public FsckCommand(VolumeLoss.@Nullable Locator volumes) {
     super(
         "fsck [--verify] [--json] [REMOTE]",
         "compare metadata with the blocks on all disks; changes nothing",
@@ -51,7 +46,6 @@ public final class FsckCommand extends DescribedCommand {
         """,
         "ashlar fsck",
         "ashlar fsck --verify /backup");
-    this.volumes = volumes;
   }
 
   @Override
@@ -82,9 +76,7 @@ public final class FsckCommand extends DescribedCommand {
               in.has("verify"));
       progress.stage("finding the volumes with lost data");
       Iterable<VolumeLoss> losses =
-          volumes == null
-              ? List.of()
-              : VolumeLoss.find(connection.fs(), report.damaged(), fsck, volumes);
+          VolumeLosses.find(connection.fs(), report.damaged(), fsck, new VolumeLossLocator());
       progress.stop(); // the lists are printed while they are made
       if (in.has("json")) {
         Map<String, @Nullable Object> fields = new LinkedHashMap<>(Json.fields(report));
@@ -98,7 +90,7 @@ public final class FsckCommand extends DescribedCommand {
         problems.printOmitted(report.counts(), progress::say);
         LossPrinter printer = new LossPrinter(terminal.out());
         for (DamagedFile file : report.damaged()) {
-          printer.print(file, each -> volumes == null || !VolumeLoss.describes(each));
+          printer.print(file, each -> !VolumeLosses.describes(each));
         }
         losses.forEach(printer::print);
         printer.printAdvice(report, fsck.hasAcceptedLosses());

@@ -16,7 +16,7 @@ import java.util.Map;
  * @param verifiedBytes bytes that --verify read
  * @param counts the total number of problems of each kind
  * @param problems every LOST and AWAY problem, and the first 1,000 others
- * @param volumes empty unless {@link #withVolumes} has set it; see {@link VolumeLoss#find}
+ * @param volumes empty unless {@link #withVolumes} has set it; see {@link VolumeLosses#find}
  * @param damaged the files that have lost bytes
  */
 public record FsckReport(

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * Translates the lost bytes that {@code fsck} finds in logs and stores into volume offsets. Not
  * thread-safe.
  */
-public final class VolumeLossLocator implements VolumeLoss.Locator {
+public final class VolumeLossLocator {
   private static final long COPY_MEMORY_BYTES = 16 << 20;
   private static final String DATA =
       "Its store has lost bytes, which 'ashlar repair' can heal. Do not delete the store's files";
@@ -67,14 +67,19 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
     return volumes(fs).locateLoss(VolumeRef.parse(name), finder(fs, chunks), pieces);
   }
 
-  @Override
+  /**
+   * Visits the lost bytes that a volume or snapshot shows, with their offsets in it. Lost parts of
+   * its log's own structures, and data that it has overwritten, are not among them.
+   */
   public void pieces(
       AshlarFileSystem fs, String name, LostChunks lostChunks, Consumer<LostPiece> visitor)
       throws AshlarException {
     var _ = map(fs, name, lostChunks, visitor);
   }
 
-  @Override
+  /**
+   * The names of a volume and of its snapshots, from the newest state on; none if it is missing.
+   */
   public List<String> history(AshlarFileSystem fs, String volume) throws AshlarException {
     VolumeService volumes = volumes(fs);
     VolumeRef name = VolumeRef.parse(volume);
@@ -88,7 +93,7 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
     return Stream.concat(Stream.of(volume), snapshots).toList();
   }
 
-  @Override
+  /** Opens a volume or snapshot for reading. */
   public GoodCopy open(AshlarFileSystem fs, String name) throws AshlarException {
     AttachedVolume volume =
         volumes(fs).attachReadOnly(VolumeRef.parse(name), () -> COPY_MEMORY_BYTES);
@@ -119,12 +124,7 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
     return new VolumeService(fs, RealWorld.INSTANCE, "ashlar fsck", Duration.ZERO);
   }
 
-  @Override
-  public VolumeLoss locate(AshlarFileSystem fs, String name, Set<Long> lostChunks) {
-    return locate(fs, name, LostChunks.whole(lostChunks));
-  }
-
-  @Override
+  /** The ranges are those that {@code volume export --skip-errors} replaces by zeros. */
   public VolumeLoss locate(AshlarFileSystem fs, String name, LostChunks lostChunks) {
     try {
       Salvage.Report report = map(fs, name, lostChunks, _ -> {});
@@ -138,7 +138,7 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
     }
   }
 
-  @Override
+  /** Describes the loss in a file of the store that volumes share with their snapshots. */
   public StoreLoss locateInStore(
       AshlarFileSystem fs, String directory, String file, LostChunks lostChunks) {
     StoreName name = StoreName.parse(file).filter(StoreName::isLinked).orElse(null);

@@ -37,7 +37,6 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
-import java.util.ServiceLoader;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -377,8 +376,6 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   @Override
   public void completeVolumeCopy(String sourcePath, String copy) throws AshlarException {
     long directory = fs.resolve(Paths.parent(sourcePath)).attr().inode();
-    for (VolumeCopies copies : ServiceLoader.load(VolumeCopies.class)) {
-      copies.complete(fs, directory, Paths.name(sourcePath), copy);
-    }
+    VolumeFileCopies.complete(fs, directory, Paths.name(sourcePath), copy);
   }
 }

@@ -6,13 +6,10 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.config.ClientFile;
 import dev.ashlar.client.ClientConfig;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -24,15 +21,21 @@ import org.jspecify.annotations.Nullable;
 /**
  * The cluster and the credentials that commands use when neither flags nor the environment name
  * them. {@code ashlar init} and {@code join} write them to {@code client.conf}.
+ *
+ * @param masters the configured ones, and those that earlier processes have learned
+ * @param lists where this process records the masters that it learns
  */
-public record HostDefaults(List<String> masters, @Nullable Path credentials) {
+public record HostDefaults(List<String> masters, @Nullable Path credentials, MasterLists lists) {
   public static final String FILE = "client.conf";
   public static final Path SYSTEM_DIRECTORY = Path.of("/etc/ashlar");
 
   /** The present masters, one to a line. This host's chunk server keeps the file up to date. */
   public static final Path KNOWN_MASTERS = Path.of("/var/lib/ashlar/masters");
 
-  private static final int MAX_BYTES = 16 << 10;
+  /** Settings that no file has. */
+  public HostDefaults(List<String> masters, @Nullable Path credentials) {
+    this(masters, credentials, MasterLists.NONE);
+  }
 
   public static Path userDirectory(Terminal terminal) {
     String config = terminal.variable("XDG_CONFIG_HOME");
@@ -58,13 +61,13 @@ public record HostDefaults(List<String> masters, @Nullable Path credentials) {
     }
     try {
       ClientFile settings = new ClientFile(file, environment);
-      List<Path> learned =
-          new ArrayList<>(KnownMasters.files(directory, settings.masters(), environment));
+      MasterLists lists = listsOf(directory, settings.masters(), environment);
+      List<Path> known = new ArrayList<>(lists.files());
       if (directory.equals(SYSTEM_DIRECTORY)) {
-        learned.addFirst(KNOWN_MASTERS);
+        known.addFirst(KNOWN_MASTERS);
       }
       return new HostDefaults(
-          KnownMasters.merge(settings.masters(), learned), settings.credentials());
+          new MasterLists(known).mergeWith(settings.masters()), settings.credentials(), lists);
     } catch (UsageException e) {
       throw new UncheckedIOException(new FailedException(String.valueOf(e.getMessage()), e));
     } catch (IOException e) {
@@ -74,19 +77,18 @@ public record HostDefaults(List<String> masters, @Nullable Path credentials) {
     }
   }
 
-  /** The file is only a hint from an unprivileged server, so all but addresses is ignored. */
-  public static List<String> readMasters(Path file) {
-    if (!Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
-      return List.of();
+  private static MasterLists listsOf(
+      Path directory, List<String> configured, Function<String, @Nullable String> environment) {
+    String name = MasterLists.fileName(configured);
+    if (!directory.equals(SYSTEM_DIRECTORY)) {
+      return new MasterLists(List.of(directory.resolve(name)));
     }
-    try (InputStream in = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
-      return new String(in.readNBytes(MAX_BYTES), StandardCharsets.UTF_8)
-          .lines()
-          .filter(line -> line.matches("([\\w.-]+|\\[[\\w:.%]+]):[1-9]\\d{0,4}"))
-          .toList();
-    } catch (IOException e) {
-      return List.of(); // client.conf still names masters
-    }
+    // A unit of systemd has no HOME, and sudo may keep that of another user.
+    String state =
+        Objects.requireNonNullElse(
+            environment.apply("XDG_STATE_HOME"), System.getProperty("user.home") + "/.local/state");
+    return new MasterLists(
+        List.of(KNOWN_MASTERS.resolveSibling(name), Path.of(state, "ashlar", name)));
   }
 
   /**

@@ -8,9 +8,15 @@ import dev.ashlar.volume.files.StoreLinks;
 import dev.ashlar.volume.files.VolumeDirectory;
 
 /** Lets {@code ashlar cp} copy a volume whose data is in a store. */
-public final class VolumeFileCopies implements VolumeCopies {
-  @Override
-  public void complete(AshlarFileSystem fs, long directory, String source, String copy)
+final class VolumeFileCopies {
+  private VolumeFileCopies() {}
+
+  /**
+   * Gives a copy in the volume directory the store that its log builds on, if it has one.
+   *
+   * @param directory the inode of the directory that has the source, which may be in a snapshot
+   */
+  static void complete(AshlarFileSystem fs, long directory, String source, String copy)
       throws AshlarException {
     VolumeDirectory from = new VolumeDirectory(fs, RealWorld.INSTANCE, directory);
     String origin = source.split("@", 2)[0];

@@ -3,6 +3,7 @@ package dev.ashlar.cli.repair;
 import dev.ashlar.cli.fsck.DamagedFile;
 import dev.ashlar.cli.fsck.GoodCopy;
 import dev.ashlar.cli.fsck.VolumeLoss;
+import dev.ashlar.cli.fsck.VolumeLossLocator;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.message.ExtentReply;
 import java.io.IOException;
@@ -36,7 +37,7 @@ public interface Original {
     };
   }
 
-  static Original ofVolume(AshlarFileSystem fs, VolumeLoss.Locator locator, VolumeLoss loss) {
+  static Original ofVolume(AshlarFileSystem fs, VolumeLossLocator locator, VolumeLoss loss) {
     List<ExtentReply.Range> lost =
         loss.lost().stream().map(r -> new ExtentReply.Range(r.offset(), r.length())).toList();
     String name = loss.name();

@@ -14,6 +14,8 @@ import dev.ashlar.cli.fsck.FsckCommand;
 import dev.ashlar.cli.fsck.FsckReport;
 import dev.ashlar.cli.fsck.Problem;
 import dev.ashlar.cli.fsck.VolumeLoss;
+import dev.ashlar.cli.fsck.VolumeLossLocator;
+import dev.ashlar.cli.fsck.VolumeLosses;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.AshlarFileSystem;
@@ -39,9 +41,8 @@ import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar repair}: heals lost bytes from good copies, or accepts their loss. */
 public final class RepairCommand extends DescribedCommand {
-  private final VolumeLoss.@Nullable Locator volumes;
 
-  public RepairCommand(VolumeLoss.@Nullable Locator volumes) {
+  public RepairCommand() {
     super(
         "repair LOCAL REMOTE | --volume NAME IMAGE | --from HOST:PORT,... | --accept-loss",
         "repair damaged files and volumes from good copies, or accept their loss",
@@ -57,7 +58,6 @@ public final class RepairCommand extends DescribedCommand {
         "ashlar repair --volume vm1 vm1.raw",
         "ashlar repair --from site2:7420 --from-credentials /etc/ashlar/site2",
         "ashlar repair --accept-loss");
-    this.volumes = volumes;
   }
 
   @Override
@@ -199,14 +199,14 @@ public final class RepairCommand extends DescribedCommand {
       throws UsageException, IOException {
     String volume = in.text("volume");
     if (volume != null
-        && (volumes == null
-            || volumes.history(fs, volume.split("@", 2)[0]).stream().noneMatch(volume::equals))) {
+        && new VolumeLossLocator()
+            .history(fs, volume.split("@", 2)[0]).stream().noneMatch(volume::equals)) {
       throw new FailedException("There is no volume " + volume + ": see 'ashlar volume list'");
     }
     if (site != null) {
-      String here = volume != null ? volume.split("@", 2)[0] : Subjects.livePath(path);
+      String here = volume != null ? volume.split("@", 2)[0] : OldVersions.livePath(path);
       try {
-        return new SiteCopies(site, volumes, here, in.text("as", here));
+        return new SiteCopies(site, here, in.text("as", here));
       } catch (AshlarException e) {
         String reason =
             String.valueOf(e.getMessage()).replace("--credentials", "--from-credentials");
@@ -234,7 +234,7 @@ public final class RepairCommand extends DescribedCommand {
     }
     return volume != null
         ? LocalCopies.image(local, volume)
-        : isTree ? LocalCopies.tree(local, Subjects.livePath(path)) : LocalCopies.file(local);
+        : isTree ? LocalCopies.tree(local, OldVersions.livePath(path)) : LocalCopies.file(local);
   }
 
   /** Returns the volumes that have lost more than data blocks, which no copy can replace. */
@@ -242,11 +242,8 @@ public final class RepairCommand extends DescribedCommand {
       Subjects subjects, AshlarFileSystem fs, Fsck fsck, FsckReport report, @Nullable String only)
       throws IOException {
     List<VolumeLoss> incomplete = new ArrayList<>();
-    VolumeLoss.Locator locator = volumes;
-    if (locator == null) {
-      return incomplete;
-    }
-    for (VolumeLoss loss : VolumeLoss.find(fs, report.damaged(), fsck::lostRanges, locator)) {
+    VolumeLossLocator locator = new VolumeLossLocator();
+    for (VolumeLoss loss : VolumeLosses.find(fs, report.damaged(), fsck::lostRanges, locator)) {
       if (only == null || loss.name().equals(only) || loss.name().startsWith(only + "@")) {
         if (!subjects.addVolume(loss, locator)) {
           incomplete.add(new VolumeLoss(loss.name(), List.of(), loss.detail()));

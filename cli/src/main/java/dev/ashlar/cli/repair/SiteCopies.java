@@ -1,7 +1,7 @@
 package dev.ashlar.cli.repair;
 
 import dev.ashlar.cli.fsck.GoodCopy;
-import dev.ashlar.cli.fsck.VolumeLoss;
+import dev.ashlar.cli.fsck.VolumeLossLocator;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.Paths;
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SiteCopies implements GoodCopies {
   private final AshlarFileSystem site;
-  private final VolumeLoss.@Nullable Locator volumes;
+  private final VolumeLossLocator volumes = new VolumeLossLocator();
   private final String here;
   private final String there;
   private final List<TreeReply.Snapshot> snapshots;
@@ -32,11 +32,8 @@ public final class SiteCopies implements GoodCopies {
    * @param here a directory or a volume of the damaged cluster; "/" stands for all of them
    * @param there its name in the other cluster
    */
-  public SiteCopies(
-      AshlarFileSystem site, VolumeLoss.@Nullable Locator volumes, String here, String there)
-      throws AshlarException {
+  public SiteCopies(AshlarFileSystem site, String here, String there) throws AshlarException {
     this.site = site;
-    this.volumes = volumes;
     this.here = here;
     this.there = there;
     snapshots = site.snapshots().list(0).reversed();
@@ -62,7 +59,7 @@ public final class SiteCopies implements GoodCopies {
 
   /** The old versions of a key are not below its path. */
   private List<Opener> ofOldVersion(String path) {
-    String rest = GoodCopies.below(here, Subjects.livePath(path));
+    String rest = GoodCopies.below(here, OldVersions.livePath(path));
     if (rest == null) {
       return List.of();
     }
@@ -80,16 +77,15 @@ public final class SiteCopies implements GoodCopies {
 
   @Override
   public List<Opener> ofVolume(String name) throws AshlarException {
-    VolumeLoss.Locator reader = volumes;
     String volume = name.split("@", 2)[0];
-    if (reader == null || !(here.equals("/") || here.equals(volume))) {
+    if (!(here.equals("/") || here.equals(volume))) {
       return List.of();
     }
     String copy = here.equals("/") ? volume : there;
     String namesake = copy + name.substring(volume.length());
-    return reader.history(site, copy).stream()
+    return volumes.history(site, copy).stream()
         .sorted(Comparator.comparing(state -> !state.equals(namesake)))
-        .<Opener>map(state -> () -> reader.open(site, state))
+        .<Opener>map(state -> () -> volumes.open(site, state))
         .toList();
   }
 

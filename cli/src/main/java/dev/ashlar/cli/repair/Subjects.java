@@ -3,19 +3,18 @@ package dev.ashlar.cli.repair;
 import dev.ashlar.cli.fsck.DamagedFile;
 import dev.ashlar.cli.fsck.Fsck;
 import dev.ashlar.cli.fsck.VolumeLoss;
+import dev.ashlar.cli.fsck.VolumeLossLocator;
+import dev.ashlar.cli.fsck.VolumeLosses;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.damage.LostPiece;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.protocol.message.ObjectVersion;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.regex.Pattern;
 
 /**
  * Lists the items that {@code ashlar repair} tries to heal, by pairing the damaged files and
@@ -23,15 +22,6 @@ import java.util.regex.Pattern;
  * space of that run each time. Not thread-safe.
  */
 public final class Subjects {
-  private static final Pattern SNAPSHOT =
-      Pattern.compile(Pattern.quote("/" + SnapshotIds.DIRECTORY + "/") + "[^/]+");
-  private static final Pattern OLD_VERSION =
-      Pattern.compile(
-          Pattern.quote("/" + ObjectVersion.DIRECTORY)
-              + "(/.+)"
-              + Pattern.quote("/" + ObjectVersion.RESERVED + "-")
-              + "[0-9a-f]{16}$",
-          Pattern.DOTALL);
 
   private final AshlarFileSystem fs;
   private final Fsck fsck;
@@ -54,7 +44,7 @@ public final class Subjects {
    *
    * @return false if it has also lost parts of its map or log, which no image has
    */
-  public boolean addVolume(VolumeLoss loss, VolumeLoss.Locator locator) throws IOException {
+  public boolean addVolume(VolumeLoss loss, VolumeLossLocator locator) throws IOException {
     List<LostPiece> pieces = fsck.newList(LostPiece.class);
     boolean mapped =
         Calls.attempt(
@@ -78,7 +68,7 @@ public final class Subjects {
 
   public void forEach(Snapshots.Visitor<Subject> visitor) throws IOException {
     for (DamagedFile file : files) {
-      if (!VolumeLoss.describes(file.path())) {
+      if (!VolumeLosses.describes(file.path())) {
         visitor.visit(
             new Subject(
                 file.path(),
@@ -93,17 +83,11 @@ public final class Subjects {
     }
   }
 
-  /** The path that a file in a snapshot, or an old version of an object, had when it was live. */
-  public static String livePath(String path) {
-    String outside = SNAPSHOT.matcher(path).replaceFirst("");
-    return outside.isEmpty() ? "/" : OLD_VERSION.matcher(outside).replaceFirst("$1");
-  }
-
   private List<GoodCopies.Opener> copiesOf(DamagedFile file) throws IOException {
     Set<String> paths = new LinkedHashSet<>();
     for (String path : file.paths()) {
-      paths.add(SNAPSHOT.matcher(path).replaceFirst(""));
-      paths.add(livePath(path));
+      paths.add(OldVersions.outsideSnapshot(path));
+      paths.add(OldVersions.livePath(path));
     }
     List<GoodCopies.Opener> found = new ArrayList<>();
     for (String path : paths) {

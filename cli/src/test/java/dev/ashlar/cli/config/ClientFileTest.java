@@ -41,7 +41,7 @@ class ClientFileTest {
           cluster=a:1|cluster=b:2        => b:2,a:1
           """)
   void readsMasters(String written, String masters) throws IOException {
-    assertEquals(new HostDefaults(List.of(masters.split(",")), null), load(written));
+    assertEquals(List.of(masters.split(",")), load(written).masters());
   }
 
   @ParameterizedTest

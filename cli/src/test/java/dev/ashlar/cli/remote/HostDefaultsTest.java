@@ -61,8 +61,7 @@ class HostDefaultsTest {
   @Test
   void fileOfKnownMastersYieldsOnlyAddresses() throws IOException {
     Path file = Files.writeString(home.resolve("masters"), "h1:7420\nroot:x:0\n\n[::1]:7420\n");
-    assertEquals(List.of("h1:7420", "[::1]:7420"), HostDefaults.readMasters(file));
-    assertEquals(
-        List.of(), HostDefaults.readMasters(Files.createSymbolicLink(home.resolve("link"), file)));
+    assertEquals(List.of("h1:7420", "[::1]:7420"), MasterLists.read(file));
+    assertEquals(List.of(), MasterLists.read(Files.createSymbolicLink(home.resolve("link"), file)));
   }
 }

@@ -14,7 +14,7 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.config.Addresses;
 import dev.ashlar.cli.config.Setting;
-import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.cli.remote.MasterLists;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.notify.RunningNotifier;
 import dev.ashlar.linux.Encryption;
@@ -204,7 +204,7 @@ public final class ChunkServerCommand extends DescribedCommand {
     }
     a.show("masters", List.copyOf(masters));
     Path mastersFile = a.path("masters-file");
-    masters.addAll(mastersFile == null ? List.of() : HostDefaults.readMasters(mastersFile));
+    masters.addAll(mastersFile == null ? List.of() : MasterLists.read(mastersFile));
     Timing t = Timing.DEFAULT;
     RebuildLimits r = RebuildLimits.DEFAULT;
     try {

@@ -1,6 +1,6 @@
 package dev.ashlar.host.server;
 
-import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.cli.remote.MasterLists;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import java.io.IOException;
@@ -29,7 +29,7 @@ final class MastersFile {
 
   /** Updates the file until the process ends. */
   static void keep(Path file, Supplier<List<String>> masters) {
-    MastersFile keeper = new MastersFile(HostDefaults.readMasters(file));
+    MastersFile keeper = new MastersFile(MasterLists.read(file));
     new WorkerThread("masters-file").repeat(RETRY, () -> keeper.update(file, masters.get()));
   }
 

@@ -9,7 +9,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.HostDefaults;
-import dev.ashlar.cli.remote.KnownMasters;
+import dev.ashlar.cli.remote.MasterLists;
 import dev.ashlar.host.notify.RunningNotifier;
 import dev.ashlar.host.setup.disks.BootEntries;
 import dev.ashlar.host.setup.disks.Storage;
@@ -228,7 +228,7 @@ public final class LeaveCommand extends DescribedCommand {
   private static void deleteLearnedMasters(Path directory) throws IOException {
     if (Files.isWritable(directory)) {
       try (DirectoryStream<Path> files =
-          Files.newDirectoryStream(directory, KnownMasters.PREFIX + "?".repeat(8))) {
+          Files.newDirectoryStream(directory, MasterLists.PREFIX + "?".repeat(8))) {
         for (Path file : files) {
           if (Files.isRegularFile(file)) {
             Files.delete(file);

@@ -4,10 +4,9 @@ import dev.ashlar.cli.Action;
 import dev.ashlar.cli.ChoiceOption;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.ClusterOptions;
+import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.CompoundCommand;
-import dev.ashlar.cli.Description;
 import dev.ashlar.cli.Terminal;
-import dev.ashlar.cli.TimeLimit;
 import dev.ashlar.protocol.internal.health.Acknowledgement;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -116,7 +115,7 @@ final class Completer {
   private @Nullable Option optionWithValue(String flag) {
     Option option = (command == null ? ClusterOptions.all() : command.options()).getOption(flag);
     if (option == null && flag.equals("--timeout")) {
-      return TimeLimit.OPTION;
+      return CommandOptions.TIME_LIMIT;
     }
     return option != null && option.hasArg() ? option : null;
   }
@@ -164,9 +163,7 @@ final class Completer {
 
   private List<Candidate> options() {
     Collection<Option> options =
-        command == null
-            ? ClusterOptions.all().getOptions()
-            : Description.of(command, operands).options();
+        command == null ? ClusterOptions.all().getOptions() : command.describe(operands).options();
     return Stream.concat(
             options.stream()
                 .map(o ->

@@ -15,8 +15,8 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.fsck.ClusterFsck;
 import dev.ashlar.cli.fsck.DamagedFile;
 import dev.ashlar.cli.fsck.Fsck;
-import dev.ashlar.cli.fsck.VolumeLoss;
 import dev.ashlar.cli.fsck.VolumeLossLocator;
+import dev.ashlar.cli.fsck.VolumeLosses;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileBatch;
 import dev.ashlar.client.FileHandle;
@@ -475,7 +475,7 @@ class ExactLossTest extends StoreFixture {
           }
         });
     assertEquals(
-        found.files.keySet().stream().filter(path -> !VolumeLoss.describes(path)).toList(),
+        found.files.keySet().stream().filter(path -> !VolumeLosses.describes(path)).toList(),
         List.copyOf(named));
     found.volumes.forEach((name, lost) ->
         assertTrue(

@@ -46,7 +46,7 @@ final class CommandFiles {
   }
 
   static Description describe(CliCommand command, String action) {
-    return Description.of(command, action.isEmpty() ? List.of() : List.of(action.split(" ", -1)));
+    return command.describe(action.isEmpty() ? List.of() : List.of(action.split(" ", -1)));
   }
 
   static String reference() {

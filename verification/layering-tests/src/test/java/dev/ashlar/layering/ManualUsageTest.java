@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.CompoundCommand;
-import dev.ashlar.cli.Description;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.testing.SourceTree;
@@ -119,7 +118,7 @@ class ManualUsageTest {
         throw new UsageException("There is no such action");
       }
       for (Option option : line.getOptions()) {
-        if (!Description.of(command, operands).options().contains(option)) {
+        if (!command.describe(operands).options().contains(option)) {
           throw new UsageException("The action has no --" + option.getLongOpt());
         }
       }

@@ -298,13 +298,13 @@ public final class OpenFileTable {
   public MasterRequest lookupQuery(long parent, String name) {
     MasterRequest.Lookup query = new MasterRequest.Lookup(parent, name);
     long[] own = journaledInodes();
-    return own.length == 0 ? query : new CommittedRequest.CommittedLookup(query, own);
+    return own.length == 0 ? query : new CommittedRequest.LookupExceptOwn(query, own);
   }
 
   /** Like {@link #lookupQuery}, for a listing. */
   public MasterRequest listingQuery(MasterRequest.ReadDir query) throws AshlarException {
     long[] own = journaledInodes();
-    return own.length == 0 ? query : new CommittedRequest.CommittedListing(query, own);
+    return own.length == 0 ? query : new CommittedRequest.ReadDirExceptOwn(query, own);
   }
 
   private synchronized long[] journaledInodes() {

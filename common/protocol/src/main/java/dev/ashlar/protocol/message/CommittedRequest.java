@@ -21,7 +21,7 @@ public sealed interface CommittedRequest extends MasterRequest.Journal {
    * @param inodes the files that the caller is writing
    */
   @Tag(2110)
-  record CommittedLookup(MasterRequest.Lookup query, long[] inodes) implements CommittedRequest {
+  record LookupExceptOwn(MasterRequest.Lookup query, long[] inodes) implements CommittedRequest {
     @Override
     public boolean ignoresJournalOf(long inode) {
       return Arrays.stream(inodes).anyMatch(own -> own == inode);
@@ -32,7 +32,7 @@ public sealed interface CommittedRequest extends MasterRequest.Journal {
   @Tag(2111)
   record CommittedGetAttr(MasterRequest.GetAttr query) implements CommittedRequest {}
 
-  /** A listing that shows every file as of its last commit. */
+  /** A listing that shows every file as of its last commit, for a caller that needs only names. */
   @Tag(2112)
   record CommittedReadDir(MasterRequest.ReadDir query) implements CommittedRequest {}
 
@@ -42,7 +42,7 @@ public sealed interface CommittedRequest extends MasterRequest.Journal {
    * @param inodes the files that the caller is writing
    */
   @Tag(3180)
-  record CommittedListing(MasterRequest.ReadDir query, long[] inodes) implements CommittedRequest {
+  record ReadDirExceptOwn(MasterRequest.ReadDir query, long[] inodes) implements CommittedRequest {
     @Override
     public boolean ignoresJournalOf(long inode) {
       return Arrays.stream(inodes).anyMatch(own -> own == inode);

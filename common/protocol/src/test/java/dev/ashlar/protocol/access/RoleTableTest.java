@@ -39,7 +39,7 @@ class RoleTableTest {
           GetExtents Renew GetUsage GetLiveRanges AwaitRecalls AwaitLease TestLock ReadChanges
           StaleResolve StaleLookup StaleGetAttr StaleReadDir StaleReadLink OpenSession CloseSession
           OpenClientLease CloseClientLease DropHolds HoldFile SetLocks CheckAccess
-          CommittedLookup CommittedGetAttr CommittedReadDir CommittedListing Query GetDeleted
+          LookupExceptOwn CommittedGetAttr CommittedReadDir ReadDirExceptOwn Query GetDeleted
           OpenClientLeaseWithGrace ResumeClientLease ListProtections HoldSnapshotForSend FindClones
           ListSnapshots ListSchedules Compare LocateFiles GetFrozenAttr GetTreeUsage ListQuotas
           GetPendingUsage ListFrozenSettings LeaseVersion ReportClient ListCopies ListReplicas ListSiteJobs

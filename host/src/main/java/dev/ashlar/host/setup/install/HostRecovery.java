@@ -6,6 +6,7 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.config.ValueSyntax;
 import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.cli.remote.MasterLists;
 import dev.ashlar.host.admin.Confirmation;
 import dev.ashlar.host.admin.RecoverySources;
 import dev.ashlar.host.setup.disks.DiskOptions;
@@ -105,7 +106,7 @@ public final class HostRecovery {
   private List<String> otherMasters() {
     Set<String> addresses = new LinkedHashSet<>(settings.masters());
     addresses.addAll(server.masters());
-    addresses.addAll(HostDefaults.readMasters(host.knownMasters));
+    addresses.addAll(MasterLists.read(host.knownMasters));
     PeerFile.othersOf(old).values().forEach(peer -> addresses.add(peer.clientAddress()));
     addresses.remove(old.clientAddress());
     return List.copyOf(addresses);
@@ -185,7 +186,7 @@ public final class HostRecovery {
     if (!server.masters().contains(old.clientAddress())) {
       host.set(host.serverConfig, Map.of("masters", String.join(",", allMasters())));
     }
-    if (!HostDefaults.readMasters(host.knownMasters).contains(old.clientAddress())) {
+    if (!MasterLists.read(host.knownMasters).contains(old.clientAddress())) {
       host.run("systemctl", "restart", Host.SERVER_UNIT); // the old master was a standby
     }
     String name = String.valueOf(directory.getFileName());
