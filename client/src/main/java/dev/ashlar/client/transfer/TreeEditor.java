@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * are looked up in that snapshot one name at a time, and everything else goes by inode, so no
  * record can reach outside of the directory. For one thread.
  */
-public final class TreeEditor implements ChangeSink, ChangeSink.Destination, AutoCloseable {
+public final class TreeEditor implements ChangeSink, AutoCloseable {
   /** The kinds of transfer. */
   public enum Mode {
     /** Deletes nothing before the end, so that it can be undone exactly. */
@@ -89,6 +89,7 @@ public final class TreeEditor implements ChangeSink, ChangeSink.Destination, Aut
   private final MetadataWriter attributes;
   private final VolumeGuard volumes;
   private final VersionEditor versions;
+  private final MoveRules moves;
   private final int slot;
   private final Snapshots.Hold pin;
   private final Deque<Directory> directories = new ArrayDeque<>();
@@ -126,6 +127,7 @@ public final class TreeEditor implements ChangeSink, ChangeSink.Destination, Aut
     versions =
         new VersionEditor(
             fs, root, keepsHistory ? new BucketPaths(fs, frozen) : null, !mode.isLocal());
+    moves = new MoveRules(fs, frozen, base, versions, mode == Mode.RESUME);
     volumes = new VolumeGuard(fs);
     pin = fs.snapshots().pin(snapshot);
   }
@@ -175,30 +177,7 @@ public final class TreeEditor implements ChangeSink, ChangeSink.Destination, Aut
 
   @Override
   public Destination destination() {
-    return this;
-  }
-
-  @Override
-  public boolean mayRefuseMoves() {
-    return versions.mayHaveLocks() || versions.keepsHistory() || mode == Mode.RESUME;
-  }
-
-  @Override
-  public boolean refusesMove(String basePath, String newPath) throws AshlarException {
-    Attr moved = base.entry(basePath).attr();
-    return moved.isDirectory()
-        ? isHeld(moved) || isHeld(Subtrees.find(fs, SnapshotIds.of(slot, root), newPath))
-        : VersionEditor.changesKey(basePath, newPath)
-            && (versions.hasLock(moved.inode()) || versions.keepsHistoryOf(basePath));
-  }
-
-  /** Whether a directory of the base is under object lock, or was removed as such. */
-  private boolean isHeld(@Nullable Attr frozen) throws AshlarException {
-    if (frozen == null || !frozen.isDirectory()) {
-      return false;
-    }
-    long live = SnapshotIds.inode(frozen.inode());
-    return versions.hasLock(live) || !Calls.attempt(() -> fs.getattr(live), ErrorCode.NOT_FOUND);
+    return moves;
   }
 
   boolean keepsHistoryOf(String basePath) throws AshlarException {

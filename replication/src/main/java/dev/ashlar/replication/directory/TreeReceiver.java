@@ -343,7 +343,7 @@ public final class TreeReceiver implements Replica.Receiver {
 
   @Override
   public @Nullable Destination destination() {
-    return editor;
+    return editor == null ? null : editor.destination();
   }
 
   @Override
