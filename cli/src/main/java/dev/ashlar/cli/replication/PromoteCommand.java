@@ -6,7 +6,6 @@ import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
-import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
@@ -51,7 +50,7 @@ public final class PromoteCommand extends DescribedCommand {
     if (in.has("job") && (in.has("volume") || !in.operands().isEmpty())) {
       throw new UsageException("Give only one of DIR, --volume and --job");
     }
-    String name = in.has("job") ? in.text("job", "") : ReplicateCommand.operand(in);
+    String name = in.has("job") ? in.text("job", "") : OneMemberRun.operand(in);
     try (Connection here = Connection.open(in)) {
       promote(in, here.fs(), name, in.has("job"));
     }
@@ -67,19 +66,19 @@ public final class PromoteCommand extends DescribedCommand {
     if (credentials != null && credentials.identity().role() != IdentityRole.ADMIN) {
       throw new FailedException("A promotion needs credentials with --role admin");
     }
-    Consumer<String> notices = line -> ReplicateCommand.say(in, Terminal.harmless(line));
+    Consumer<String> notices = line -> Sites.say(in, line);
     List<String> directories = in.has("volume") ? List.of() : List.of(name);
     if (isJob) {
-      SiteAccess site = SiteJobRun.site(in, fs);
+      SiteAccess site = Sites.open(in, fs);
       SitePromotion.promote(site, name, notices);
       directories = site.find(name).orElseThrow().scope().directories();
     } else {
-      Promotion.promote(ReplicateCommand.side(in, fs, name, _ -> {}), notices);
+      Promotion.promote(Sites.open(fs, _ -> {}).side(name), notices);
     }
     if (directories.stream()
             .anyMatch(path -> path.equals("/") || (path + "/").startsWith("/buckets/"))
         && fs.accessKeys().list().isEmpty()) {
-      ReplicateCommand.say(
+      Sites.say(
           in,
           "It lacks S3 keys, which only a job with --s3-keys copies. Create those of the source with 'ashlar s3 key create NAME --access-key ID'");
     }

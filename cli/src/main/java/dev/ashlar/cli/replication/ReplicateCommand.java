@@ -5,10 +5,6 @@ import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
-import dev.ashlar.cli.Program;
-import dev.ashlar.cli.Progress;
-import dev.ashlar.cli.Sizes;
-import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.gateway.GatewayMonitor;
 import dev.ashlar.cli.remote.Connection;
@@ -17,9 +13,6 @@ import dev.ashlar.cli.snapshot.LockOptions;
 import dev.ashlar.cli.snapshot.ScheduleOptions;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.client.Paths;
-import dev.ashlar.client.transfer.Change;
-import dev.ashlar.client.transfer.Replica;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
@@ -34,32 +27,17 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.security.Credentials;
-import dev.ashlar.replication.DirectoryReplica;
-import dev.ashlar.replication.directory.CopySettings;
-import dev.ashlar.replication.job.JobEnd;
 import dev.ashlar.replication.job.JobSettings;
 import dev.ashlar.replication.job.Promotion;
-import dev.ashlar.replication.job.ReplicationJob;
-import dev.ashlar.volume.catalog.VolumeRef;
-import dev.ashlar.volume.lifecycle.VolumeService;
-import dev.ashlar.volume.replica.VolumeReplica;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Collections;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Consumer;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar replicate}: keeps a copy of a directory or a volume in another cluster. */
 public final class ReplicateCommand extends DescribedCommand {
-  private static final Duration RETRY = Duration.ofSeconds(5);
-  private static final Duration IO_TIMEOUT = Duration.ofSeconds(30);
-
   private final GatewayMonitor.Factory http;
 
   public ReplicateCommand(GatewayMonitor.Factory http) {
@@ -157,71 +135,31 @@ public final class ReplicateCommand extends DescribedCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
-    if (in.has("job")) {
-      runSiteJob(in);
-      return ExitCode.GOOD;
-    }
-    for (String option : List.of("volumes", "prefix", "s3-keys", "serve", "switch", "back")) {
-      if (in.has(option)) {
-        throw new UsageException("--" + option + " needs --job NAME");
-      }
-    }
-    String source = operand(in);
-    String target = checked(in, in.text("as", source));
-    Duration every = in.duration("every", Duration.ZERO);
-
-    JobSettings.Options options = jobOptions(in);
+    JobRun job = parse(in);
     if (in.has("end") && !in.has("to")) {
       try (Connection here = Connection.open(in)) {
-        ReplicationJob.Side copy = side(in, here.fs(), source, _ -> {});
-        Promotion.requireNoMember(copy);
-        JobEnd.end(null, copy, options.keep(), line -> say(in, line));
+        job.endAlone(here.fs());
       }
       return ExitCode.GOOD;
     }
     ClientConfig remote = remoteConfig(in);
     Credentials credentials = remoteCredentials(in);
-    Counters counters = new Counters();
     try (GatewayMonitor monitor = http.open(in, CredentialsOption.load(in), 0);
         Connection here = Connection.open(in);
         AshlarFileSystem there = AshlarFileSystem.connect(remote, credentials)) {
       here.beforeStop(there::close);
       if (monitor != null) {
-        monitor.addReplication(
-            source, counters.copiedMs::get, counters.sentBytes::get, counters.failures::get);
+        job.loop().export(monitor);
       }
-      Rounds job =
-          new Rounds(in, here.fs(), source, there, target, options, counters, new AtomicBoolean());
-      if (in.has("end")) {
-        ReplicationJob ended = job.open(_ -> {}, _ -> {});
-        JobEnd.end(ended.from(), ended.to(), options.keep(), line -> say(in, line));
-      } else if (every.isZero()) {
-        job.round(in.has("force"), true);
-      } else {
-        job.repeat(every);
-      }
+      job.run(here.fs(), there);
     }
     return ExitCode.GOOD;
   }
 
-  private void runSiteJob(Invocation in) throws UsageException, IOException, InterruptedException {
-    SiteJobRun job = new SiteJobRun(in, jobOptions(in));
-    if (in.has("end") && !in.has("to")) {
-      try (Connection here = Connection.open(in)) {
-        job.endAlone(here.fs());
-      }
-      return;
-    }
-    ClientConfig remote = remoteConfig(in);
-    try (GatewayMonitor monitor = http.open(in, CredentialsOption.load(in), 0);
-        Connection here = Connection.open(in);
-        AshlarFileSystem there = AshlarFileSystem.connect(remote, remoteCredentials(in))) {
-      here.beforeStop(there::close);
-      if (monitor != null) {
-        job.export(monitor);
-      }
-      job.run(here.fs(), there);
-    }
+  private static JobRun parse(Invocation in) throws UsageException {
+    return in.has("job")
+        ? new SiteJobRun(in, jobOptions(in))
+        : new OneMemberRun(in, jobOptions(in));
   }
 
   /**
@@ -229,44 +167,18 @@ public final class ReplicateCommand extends DescribedCommand {
    * job that has a name.
    */
   public static void check(Invocation in) throws UsageException, IOException {
-    if (in.has("job")) {
-      SiteJobRun job = new SiteJobRun(in, jobOptions(in));
-      try (Connection here = Connection.open(in);
-          AshlarFileSystem there =
-              AshlarFileSystem.connect(remoteConfig(in), remoteCredentials(in))) {
-        job.defineService(here.fs(), there);
-      }
-      return;
-    }
-    String source = operand(in);
-    var _ = jobOptions(in);
+    JobRun job = parse(in);
     try (Connection here = Connection.open(in);
         AshlarFileSystem there =
             AshlarFileSystem.connect(remoteConfig(in), remoteCredentials(in))) {
-      var _ = here.fs().resolve(in.has("volume") ? VolumeFiles.DIRECTORY + "/" + source : source);
-      var _ = side(in, there, checked(in, in.text("as", source)), _ -> {}).replica().snapshots();
+      job.prepareService(here.fs(), there);
     }
   }
 
   /** Fails unless the source of a failback has been promoted. */
   public static void requirePromoted(Invocation in) throws UsageException, IOException {
     try (Connection here = Connection.open(in)) {
-      Promotion.requirePromoted(side(in, here.fs(), operand(in), _ -> {}));
-    }
-  }
-
-  /** The first request to the other cluster, whose errors would name this one's option. */
-  private static long clusterOfCopy(AshlarFileSystem there) throws AshlarException {
-    try {
-      return there.admin().status().cluster();
-    } catch (AshlarException e) {
-      throw new AshlarException(
-          e.code(),
-          "The cluster of the copy: "
-              + String.valueOf(e.getMessage())
-                  .replace("--credentials", "--to-credentials")
-                  .replaceAll(" or (set )?ASHLAR_CREDENTIALS", ""),
-          e);
+      Promotion.requirePromoted(Sites.open(in, here.fs()).side(OneMemberRun.operand(in)));
     }
   }
 
@@ -306,55 +218,6 @@ public final class ReplicateCommand extends DescribedCommand {
         in.has("every") ? in.duration("every", Duration.ZERO) : null);
   }
 
-  static void say(Invocation in, String line) {
-    in.terminal().out().println(Terminal.harmless(line) + ".");
-    in.terminal().out().flush();
-  }
-
-  static ReplicationJob.Side side(
-      Invocation in, AshlarFileSystem fs, String name, Consumer<String> notices)
-      throws AshlarException {
-    Replica replica =
-        in.has("volume")
-            ? new VolumeReplica(
-                new VolumeService(
-                    fs,
-                    RealWorld.INSTANCE,
-                    "ashlar replicate (pid " + ProcessHandle.current().pid() + ")",
-                    IO_TIMEOUT),
-                new VolumeRef(name, ""),
-                notices)
-            : new DirectoryReplica(fs, RealWorld.INSTANCE, name, notices);
-    ClusterStatus status = fs.admin().status();
-    return new ReplicationJob.Side(
-        replica,
-        CopyHolds.jobId(status.cluster(), name),
-        name
-            + " at "
-            + status.masters().stream()
-                .map(ClusterStatus.Master::clientAddress)
-                .findFirst()
-                .orElse("?"));
-  }
-
-  static String operand(Invocation in) throws UsageException {
-    int operands = in.has("volume") ? 0 : 1;
-    var _ = in.operands(operands, operands, "either DIR or --volume NAME");
-    return checked(in, in.has("volume") ? in.text("volume", "") : in.operands().getFirst());
-  }
-
-  private static String checked(Invocation in, String name) throws UsageException {
-    try {
-      if (in.has("volume")) {
-        VolumeRef.parse(name).requireVolume();
-        return name;
-      }
-    } catch (AshlarException e) {
-      throw new UsageException(e.getMessage(), e);
-    }
-    return Paths.normalize(CommandOptions.remote(name));
-  }
-
   private static ClientConfig remoteConfig(Invocation in) throws UsageException {
     if (!in.has("to")) {
       throw new UsageException(
@@ -365,147 +228,6 @@ public final class ReplicateCommand extends DescribedCommand {
       return ClientConfig.of(in.text("to", "")).withOwner(local.uid(), local.gid());
     } catch (IllegalArgumentException e) {
       throw new UsageException("--to: " + e.getMessage(), e);
-    }
-  }
-
-  private static final class Counters {
-    /** Until the state of the copy is known, the lag counts from the start. */
-    final AtomicLong copiedMs = new AtomicLong(System.currentTimeMillis());
-
-    final AtomicBoolean hasCopy = new AtomicBoolean();
-    final AtomicLong sentBytes = new AtomicLong();
-    final AtomicLong failures = new AtomicLong();
-    volatile List<String> lacks = List.of();
-
-    void copied(Replica.Point snapshot) {
-      copiedMs.set(snapshot.createdNs() / 1_000_000);
-      hasCopy.set(true);
-    }
-  }
-
-  /**
-   * @param undone set once the copy has reported a safety snapshot, so that --force applies once
-   */
-  private record Rounds(
-      Invocation in,
-      AshlarFileSystem here,
-      String source,
-      AshlarFileSystem there,
-      String target,
-      JobSettings.Options options,
-      Counters counters,
-      AtomicBoolean undone) {
-    void repeat(Duration every) throws IOException, InterruptedException {
-      JobRunner runner =
-          new JobRunner(
-              "replication",
-              source + " to " + in.text("to", "") + " as " + target,
-              RealWorld.INSTANCE);
-      // Once there is a copy, health warns when that is overdue, and not about each failure.
-      try (var _ =
-          new JobReporter(() ->
-              here.admin()
-                  .monitor(
-                      counters.hasCopy.get()
-                          ? new ReportJob(runner.report().status(), counters.lacks)
-                          : runner.report(),
-                      MasterReply.Done.class))) {
-        repeat(every, runner);
-      }
-    }
-
-    private void repeat(Duration every, JobRunner runner) throws IOException, InterruptedException {
-      boolean succeeded = false;
-      while (true) {
-        long startNs = System.nanoTime();
-        try {
-          boolean force = in.has("force") && !succeeded && !undone.get();
-          runner.runOrThrow(
-              Job.measured(
-                  () -> round(force, false),
-                  () -> List.of(new JobStatus.Count("bytes_done", counters.sentBytes.get()))));
-          succeeded = true;
-          Thread.sleep(every.minusNanos(System.nanoTime() - startNs));
-        } catch (AshlarException e) {
-          if (!succeeded && isArgumentError(e.code())) {
-            throw e;
-          }
-          counters.failures.incrementAndGet();
-          in.terminal()
-              .err()
-              .println("ashlar replicate: will retry: " + Terminal.harmless(Program.explain(e)));
-          Thread.sleep(
-              ReplicationJob.isRefusal(e) ? every : Collections.min(List.of(every, RETRY)));
-        }
-      }
-    }
-
-    /** Whether a failure of the first round is due to the arguments. */
-    private static boolean isArgumentError(ErrorCode code) {
-      return Set.of(
-              ErrorCode.INVALID,
-              ErrorCode.NOT_FOUND,
-              ErrorCode.NOT_DIRECTORY,
-              ErrorCode.NOT_EMPTY,
-              ErrorCode.PERMISSION,
-              ErrorCode.UNSUPPORTED_VERSION)
-          .contains(code);
-    }
-
-    ReplicationJob open(Consumer<String> notices, Consumer<Change> progress)
-        throws AshlarException {
-      if (clusterOfCopy(there) == here.admin().status().cluster()
-          && (contains(source, target) || contains(target, source))) {
-        throw new AshlarException(
-            ErrorCode.INVALID,
-            "The copy would overlap its source: give another cluster with --to, or another name with --as");
-      }
-      return new ReplicationJob(
-          RealWorld.INSTANCE,
-          side(in, here, source, notices),
-          side(
-              in,
-              there,
-              target,
-              notice -> {
-                undone.set(true);
-                notices.accept(notice);
-              }),
-          progress,
-          notices);
-    }
-
-    void round(boolean force, boolean awaitWriteBack) throws IOException {
-      here.admin().markSnapshotsAsRoutine();
-      there.admin().markSnapshotsAsRoutine();
-      Replica.Point point;
-      long bytes;
-      try (Progress progress = Progress.start("replicate", in.terminal())) {
-        ReplicationJob job =
-            open(
-                progress::say,
-                change -> {
-                  progress.bytes(change.dataBytes());
-                  counters.sentBytes.addAndGet(change.dataBytes());
-                });
-        job.newestCommon().ifPresent(counters::copied);
-        point = job.round(options, force, awaitWriteBack);
-        bytes = progress.doneBytes();
-        counters.lacks =
-            job.missingLocks().stream()
-                .map(lack -> "Replication of " + source + ": the copy lacks " + lack)
-                .toList();
-        if (in.has("volume")) {
-          CopySettings.copySchedule(here, source, there, target);
-        }
-      }
-      counters.copied(point);
-      String sent = in.terminal().printable(source) + "@" + point.name();
-      say(in, "Replicated " + sent + " (" + Sizes.human(bytes) + " of data)");
-    }
-
-    private static boolean contains(String outer, String inner) {
-      return outer.equals("/") || (inner + "/").startsWith(outer + "/");
     }
   }
 }

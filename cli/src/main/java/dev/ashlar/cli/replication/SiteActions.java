@@ -2,7 +2,6 @@ package dev.ashlar.cli.replication;
 
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
-import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
@@ -19,7 +18,7 @@ public record SiteActions(Invocation in) {
    */
   public int run(String action, List<String> names) throws UsageException, IOException {
 
-    Consumer<String> notices = line -> ReplicateCommand.say(in, Terminal.harmless(line));
+    Consumer<String> notices = line -> Sites.say(in, line);
     try (Connection here = Connection.open(in)) {
       AshlarFileSystem fs = here.fs();
       switch (names.isEmpty() ? "list" : action) {
@@ -29,9 +28,9 @@ public record SiteActions(Invocation in) {
         case "promote" -> PromoteCommand.promote(in, fs, names.getFirst(), true);
         default -> {
           if (in.has("end")) {
-            SiteDrill.end(SiteJobRun.site(in, fs), names.getFirst(), notices);
+            SiteDrill.end(Sites.open(in, fs), names.getFirst(), notices);
           } else {
-            SiteDrill.start(SiteJobRun.site(in, fs), names.getFirst(), notices);
+            SiteDrill.start(Sites.open(in, fs), names.getFirst(), notices);
           }
         }
       }

@@ -2,11 +2,8 @@ package dev.ashlar.cli.replication;
 
 import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.Invocation;
-import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Sizes;
-import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.gateway.GatewayMonitor;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.transfer.Change;
@@ -25,31 +22,21 @@ import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.job.JobSettings;
-import dev.ashlar.replication.job.Promotion;
-import dev.ashlar.replication.job.ReplicationJob;
 import dev.ashlar.replication.site.JobLock;
 import dev.ashlar.replication.site.SiteAccess;
 import dev.ashlar.replication.site.SiteReplication;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar replicate --job}: runs a job for several directories and volumes. */
-final class SiteJobRun implements SiteReplication.Listener {
-  private static final Duration RETRY = Duration.ofSeconds(5);
-
+final class SiteJobRun implements JobRun, SiteReplication.Listener {
   private static final Duration DEFAULT_INTERVAL = Duration.ofMinutes(5);
-
-  /** How often a job whose sites have diverged looks for a failback. */
-  private static final Duration STOPPED_PAUSE = Duration.ofSeconds(30);
 
   private static final Set<ErrorCode> ARGUMENT_ERRORS =
       Set.of(
@@ -63,11 +50,7 @@ final class SiteJobRun implements SiteReplication.Listener {
   private final String name;
   private final SiteJob.@Nullable Scope scope;
   private final JobSettings.Options options;
-  private final AtomicLong copiedMs = new AtomicLong(System.currentTimeMillis());
-  private final AtomicLong sentBytes = new AtomicLong();
-  private final AtomicLong failures = new AtomicLong();
-  private volatile List<String> lacks = List.of();
-  private volatile boolean isOutage;
+  private final RoundLoop loop;
 
   /** It applies until a round has succeeded. */
   private boolean force;
@@ -89,6 +72,7 @@ final class SiteJobRun implements SiteReplication.Listener {
       throw new UsageException("Give only one of --every, --serve, --switch, --back and --end");
     }
     scope = scope(in);
+    loop = new RoundLoop(in, name, name + " to " + in.text("to", ""));
     if (in.has("serve") && (scope != null || !options.equals(JobSettings.Options.NONE))) {
       throw new UsageException(
           "--serve runs the job as it is stored: change it with a command of its own");
@@ -125,40 +109,29 @@ final class SiteJobRun implements SiteReplication.Listener {
     return null;
   }
 
-  static SiteAccess site(Invocation in, AshlarFileSystem fs) throws AshlarException {
-    return new SiteAccess(
-        fs,
-        RealWorld.INSTANCE,
-        "ashlar replicate (pid " + ProcessHandle.current().pid() + ")",
-        line -> ReplicateCommand.say(in, Terminal.harmless(line)));
-  }
-
   @Override
   public void notice(String line) {
-    ReplicateCommand.say(in, Terminal.harmless(line));
+    Sites.say(in, line);
   }
 
   @Override
   public void progress(Change change) {
-    sentBytes.addAndGet(change.dataBytes());
+    loop.sent(change);
   }
 
   @Override
   public void lacks(List<String> lines) {
-    lacks =
-        lines.stream()
-            .map(lack -> "Job " + name + ": the copy lacks " + lack)
-            .limit(ReportJob.MAX_FAILURES)
-            .toList();
+    loop.lacks("Job " + name, lines);
   }
 
-  void export(GatewayMonitor monitor) {
-    monitor.addReplication(name, copiedMs::get, sentBytes::get, failures::get);
+  @Override
+  public RoundLoop loop() {
+    return loop;
   }
 
-  /** Ends the job at one site, because the other is gone. */
-  void endAlone(AshlarFileSystem fs) throws IOException {
-    SiteAccess site = site(in, fs);
+  @Override
+  public void endAlone(AshlarFileSystem fs) throws IOException {
+    SiteAccess site = Sites.open(in, fs);
     if (site.find(name).isEmpty()) {
       throw new AshlarException(
           ErrorCode.NOT_FOUND, "There is no job '" + name + "': see 'ashlar replication list'");
@@ -167,7 +140,8 @@ final class SiteJobRun implements SiteReplication.Listener {
   }
 
   /** Creates or changes the job, and gives it an interval if it has none. */
-  void defineService(AshlarFileSystem here, AshlarFileSystem there) throws IOException {
+  @Override
+  public void prepareService(AshlarFileSystem here, AshlarFileSystem there) throws IOException {
     SiteReplication job = define(here, there);
     if (job.find().orElseThrow().everyMs() == 0) {
       job.define(null, new JobSettings.Options(null, null, null, null, DEFAULT_INTERVAL), false);
@@ -183,10 +157,12 @@ final class SiteJobRun implements SiteReplication.Listener {
 
   private SiteReplication open(AshlarFileSystem here, AshlarFileSystem there)
       throws AshlarException {
-    return new SiteReplication(site(in, here), site(in, there), name, this);
+    return new SiteReplication(Sites.open(in, here), Sites.open(in, there), name, this);
   }
 
-  void run(AshlarFileSystem here, AshlarFileSystem there) throws IOException, InterruptedException {
+  @Override
+  public void run(AshlarFileSystem here, AshlarFileSystem there)
+      throws IOException, InterruptedException {
     if (Stream.of("end", "switch", "back").noneMatch(in::has)) {
       here.admin().markSnapshotsAsRoutine();
       there.admin().markSnapshotsAsRoutine();
@@ -205,13 +181,13 @@ final class SiteJobRun implements SiteReplication.Listener {
   }
 
   private void round(SiteReplication job, boolean thorough) throws IOException {
-    long before = sentBytes.get();
+    long before = loop.sentBytes();
     SiteJob done = job.round(force, thorough);
-    copiedMs.set(done.takenMs());
+    loop.copied(done.takenMs());
     long changed = done.members().stream().filter(m -> m.takenMs() == done.takenMs()).count();
     notice(
         "Replicated %s to %s (%s of data in %d of its directories and volumes)"
-            .formatted(name, done.peer(), Sizes.human(sentBytes.get() - before), changed));
+            .formatted(name, done.peer(), Sizes.human(loop.sentBytes() - before), changed));
   }
 
   /**
@@ -220,8 +196,6 @@ final class SiteJobRun implements SiteReplication.Listener {
    */
   private void serve(AshlarFileSystem here, AshlarFileSystem there)
       throws IOException, InterruptedException {
-    JobRunner runner =
-        new JobRunner("replication", name + " to " + in.text("to", ""), RealWorld.INSTANCE);
     boolean defined = in.has("serve");
     while (true) {
       AtomicBoolean announced = new AtomicBoolean();
@@ -231,11 +205,10 @@ final class SiteJobRun implements SiteReplication.Listener {
           defined = true;
         }
         try (JobLock lock =
-                new JobLock(here, name, JobLock.Kind.SERVICE, () -> standBy(here, announced));
-            var _ =
-                new JobReporter(
-                    () -> here.admin().monitor(report(runner), MasterReply.Done.class))) {
-          if (!repeat(open(here, there), lock, runner)) {
+            new JobLock(here, name, JobLock.Kind.SERVICE, () -> standBy(here, announced))) {
+          SiteReplication job = open(here, there);
+          repeat(here, job, lock);
+          if (lock.isHeld() && job.find().isEmpty()) {
             notice(
                 "Job "
                     + name
@@ -249,8 +222,8 @@ final class SiteJobRun implements SiteReplication.Listener {
         if (!defined && ARGUMENT_ERRORS.contains(e.code())) {
           throw e;
         }
-        complain(e);
-        Thread.sleep(RETRY);
+        loop.complain(e);
+        Thread.sleep(RoundLoop.RETRY);
       }
     }
   }
@@ -262,73 +235,31 @@ final class SiteJobRun implements SiteReplication.Listener {
     }
     for (SiteJob job : here.snapshots().siteJobs()) {
       if (job.name().equals(name)) {
-        copiedMs.accumulateAndGet(job.takenMs(), Math::max);
+        loop.copiedElsewhere(job.takenMs());
       }
     }
   }
 
-  /** Returns true once the lock is lost, and false once the job has ended. */
-  private boolean repeat(SiteReplication job, JobLock lock, JobRunner runner)
+  /** Runs rounds until the lock is lost or the job has ended. */
+  private void repeat(AshlarFileSystem here, SiteReplication job, JobLock lock)
       throws IOException, InterruptedException {
-    Duration retry = RETRY;
-    while (lock.isHeld()) {
-      SiteJob stored = job.find().orElse(null);
-      if (stored == null) {
-        return false;
-      }
-      Duration every =
-          stored.everyMs() == 0 ? DEFAULT_INTERVAL : Duration.ofMillis(stored.everyMs());
-      long startNs = System.nanoTime();
-      Duration pause = every;
-      try {
-        if (!attempt(runner, job)) {
-          pause = STOPPED_PAUSE;
-        }
-        retry = RETRY;
-      } catch (AshlarException e) {
-        complain(e);
-        isOutage = Retry.isOutage(e);
-        pause = ReplicationJob.isRefusal(e) ? every : Collections.min(List.of(every, retry));
-        retry = isOutage ? RETRY : pause.multipliedBy(2);
-      }
-      Thread.sleep(pause.minusNanos(System.nanoTime() - startNs));
-    }
-    return true;
-  }
+    loop.repeat(
+        here,
+        new RoundLoop.Rounds() {
+          @Override
+          public @Nullable Duration interval() throws AshlarException {
+            SiteJob stored = lock.isHeld() ? job.find().orElse(null) : null;
+            if (stored == null) {
+              return null;
+            }
+            return stored.everyMs() == 0 ? DEFAULT_INTERVAL : Duration.ofMillis(stored.everyMs());
+          }
 
-  /** While the other site cannot be reached, it is enough that health calls the copy overdue. */
-  private ReportJob report(JobRunner runner) {
-    ReportJob report = runner.report();
-    return report.failures().isEmpty() || (isOutage && report.status().lastSuccessMs() != 0)
-        ? new ReportJob(report.status(), lacks)
-        : report;
-  }
-
-  /** Returns false if the sites have diverged, which health reports. */
-  private boolean attempt(JobRunner runner, SiteReplication job) throws IOException {
-    AtomicReference<Promotion.@Nullable JobStopped> stopped = new AtomicReference<>();
-    runner.runOrThrow(
-        Job.measured(
-            () -> {
-              try {
-                round(job, false);
-                force = false;
-              } catch (Promotion.JobStopped e) {
-                stopped.set(e);
-              }
-            },
-            () -> List.of(new JobStatus.Count("bytes_done", sentBytes.get()))));
-    Promotion.JobStopped reason = stopped.get();
-    if (reason != null) {
-      complain(reason);
-    }
-    return reason == null;
-  }
-
-  private void complain(IOException failure) {
-    failures.incrementAndGet();
-    in.terminal()
-        .err()
-        .println("ashlar replicate: will retry: " + Terminal.harmless(Program.explain(failure)));
+          @Override
+          public void run() throws IOException {
+            round(job, false);
+            force = false;
+          }
+        });
   }
 }

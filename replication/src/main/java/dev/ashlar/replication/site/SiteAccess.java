@@ -1,6 +1,7 @@
 package dev.ashlar.replication.site;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.transfer.Change;
 import dev.ashlar.client.transfer.Replica;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -16,6 +17,7 @@ import dev.ashlar.protocol.message.SiteJob.Member;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.DirectoryReplica;
+import dev.ashlar.replication.directory.CopySettings;
 import dev.ashlar.replication.job.JobNote;
 import dev.ashlar.replication.job.ReplicationJob;
 import dev.ashlar.volume.catalog.VolumeRef;
@@ -80,8 +82,8 @@ public final class SiteAccess {
         : new DirectoryReplica(fs, world, name, notices);
   }
 
-  /** The same side as that of a job for this directory or volume alone. */
-  ReplicationJob.Side side(String name) {
+  /** This site's side of a member, which is the same in every job that has it. */
+  public ReplicationJob.Side side(String name) {
     return new ReplicationJob.Side(
         replica(name), CopyHolds.jobId(cluster, name), name + " at " + address);
   }
@@ -147,7 +149,7 @@ public final class SiteAccess {
     List<String> names = new ArrayList<>();
     if (scope.volumes()) {
       for (VolumeRef name : volumes.names(scope.prefix())) {
-        if (!name.isSnapshot() && SiteDrill.cloneIdentity(volumes, job, name).isEmpty()) {
+        if (!name.isSnapshot() && DrillVolumes.cloneIdentity(volumes, job, name).isEmpty()) {
           names.add(name.volume());
         }
       }
@@ -196,5 +198,22 @@ public final class SiteAccess {
 
   private static Replica.Point point(Member member) {
     return new Replica.Point(member.round(), 0, 0);
+  }
+
+  /** Gives the copy of a volume its snapshot schedule. A directory's round has done that. */
+  void copySchedule(String name, SiteAccess to, String copy) throws IOException {
+    if (isVolume(name)) {
+      CopySettings.copySchedule(fs, name, to.fs, copy);
+    }
+  }
+
+  /** Replicates a member from this site to another, where it is named {@code copy}. */
+  ReplicationJob member(
+      String name,
+      SiteAccess to,
+      String copy,
+      Consumer<Change> progress,
+      Consumer<String> messages) {
+    return new ReplicationJob(world, side(name), to.side(copy), progress, messages);
   }
 }

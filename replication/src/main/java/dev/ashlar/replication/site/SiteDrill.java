@@ -6,7 +6,6 @@ import dev.ashlar.client.Snapshots;
 import dev.ashlar.client.tree.NewDirectories;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Attr;
@@ -15,7 +14,6 @@ import dev.ashlar.protocol.message.SiteJob.Member;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Trees;
 import dev.ashlar.volume.catalog.VolumeRef;
-import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -40,34 +38,11 @@ public final class SiteDrill {
     return "/drill-" + job.name();
   }
 
-  private static String volumePrefix(SiteJob job) {
-    return "drill-" + job.name() + ".";
-  }
-
-  /**
-   * The identity of a volume if it belongs to a drill of this job, which never copies it. Its name
-   * does not tell, because the names of jobs and volumes may both have dots. It must also be a
-   * clone of a round of exactly the volume that the rest of its name stands for.
-   */
-  static Optional<Long> cloneIdentity(VolumeService volumes, SiteJob job, VolumeRef volume)
-      throws AshlarException {
-    if (volume.isSnapshot() || !volume.volume().startsWith(volumePrefix(job))) {
-      return Optional.empty();
-    }
-    Long identity = Calls.orNull(() -> volumes.identity(volume), ErrorCode.NOT_FOUND);
-    return identity == null
-        ? Optional.empty()
-        : volumes
-            .origin(identity)
-            .filter(origin -> volume.volume().equals(volumePrefix(job) + origin.volume()))
-            .filter(origin -> SnapshotNames.isGenerated(origin.snapshot()))
-            .map(_ -> identity);
-  }
-
   private static Map<VolumeRef, Long> clones(SiteAccess site, SiteJob job) throws AshlarException {
     Map<VolumeRef, Long> clones = new LinkedHashMap<>();
-    for (VolumeRef volume : site.volumes.names(volumePrefix(job))) {
-      cloneIdentity(site.volumes, job, volume).ifPresent(identity -> clones.put(volume, identity));
+    for (VolumeRef volume : site.volumes.names(DrillVolumes.prefix(job))) {
+      DrillVolumes.cloneIdentity(site.volumes, job, volume)
+          .ifPresent(identity -> clones.put(volume, identity));
     }
     return clones;
   }
@@ -142,7 +117,7 @@ public final class SiteDrill {
           .cloneInto(site.fs.snapshots().get(inode(site, member), member.round()), clone);
       return path;
     }
-    VolumeRef clone = VolumeRef.parse(volumePrefix(job) + member.volume());
+    VolumeRef clone = VolumeRef.parse(DrillVolumes.prefix(job) + member.volume());
     site.volumes.cloneSnapshot(new VolumeRef(member.volume(), member.round()), clone);
     return clone.toString();
   }

@@ -2,7 +2,6 @@ package dev.ashlar.replication.site;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.ObjectReply;
@@ -10,6 +9,7 @@ import dev.ashlar.protocol.message.ObjectReply.ExportedKey;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
+import dev.ashlar.replication.previous.PreviousRelease;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -114,7 +114,7 @@ final class SiteKeys {
     for (ExportedKey key : wanted.values()) {
       String id = key.key().id();
       ExportedKey other = present.get(id);
-      if (key.limits().noBypass() && to.fs.featureLevel() < FeatureLevel.GOVERNANCE_RIGHT) {
+      if (key.limits().noBypass() && PreviousRelease.ignoresGovernanceRight(to.fs)) {
         lacks.add(
             "the S3 key "
                 + id

@@ -14,7 +14,6 @@ import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.replication.job.JobEnd;
 import dev.ashlar.replication.job.JobSettings;
 import dev.ashlar.replication.job.Promotion;
-import dev.ashlar.replication.job.ReplicationJob;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -205,8 +204,7 @@ public final class SiteReplication {
               || Calls.attempt(() -> site.fs.resolve(member), ErrorCode.NOT_FOUND);
       if (exists && (!roles.containsKey(member) || !roles.get(member).role().isReadOnly())) {
         any |=
-            new ReplicationJob(
-                    site.world, site.side(member), other(site).side(member), _ -> {}, _ -> {})
+            site.member(member, other(site), member, _ -> {}, _ -> {})
                 .demoteMember(promoted ? job.member(member).map(Member::round).orElse(null) : null);
       }
     }

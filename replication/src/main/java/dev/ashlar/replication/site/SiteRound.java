@@ -16,7 +16,6 @@ import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;
 import dev.ashlar.protocol.message.TreeCommand;
-import dev.ashlar.replication.directory.CopySettings;
 import dev.ashlar.replication.job.JobSettings;
 import dev.ashlar.replication.job.Promotion;
 import dev.ashlar.replication.job.ReplicationJob;
@@ -247,12 +246,7 @@ final class SiteRound {
   }
 
   private ReplicationJob job(String name, Consumer<Change> progress) {
-    return new ReplicationJob(
-        from.world,
-        from.side(name),
-        to.side(name),
-        progress,
-        notice -> listener.notice(name + ": " + notice));
+    return from.member(name, to, name, progress, notice -> listener.notice(name + ": " + notice));
   }
 
   private Map<String, Replica.Point> takeSnapshots(List<String> names, Set<String> skipped)
@@ -415,8 +409,8 @@ final class SiteRound {
         for (Replica.Point old : formerRounds(name)) {
           remove(name, old);
         }
-        CopySettings.copySchedule(from.fs, name, to.fs, name);
       }
+      from.copySchedule(name, to, name);
       return new Member(volume ? "" : name, volume ? name : "", round, takenMs, 0);
     } catch (Promotion.JobStopped e) {
       throw new AshlarException(
