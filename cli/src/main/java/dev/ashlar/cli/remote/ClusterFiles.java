@@ -369,7 +369,7 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
     // A forecast must not recall mounts' delegations. An unreadable directory may be writable.
     return Calls.orElse(
         () -> fs.quotas().usage(directory, false),
-        RemoteFiles.super.usage(directory),
+        new TreeReply.TreeUsage(null, List.of()),
         ErrorCode.PERMISSION);
   }
 

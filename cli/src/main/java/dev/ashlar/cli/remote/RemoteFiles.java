@@ -34,53 +34,39 @@ public interface RemoteFiles extends RemoteNames {
   Iterator<MasterReply.Entry> list(long directory);
 
   /** Like {@link #list}, without the old versions of a bucket. */
-  default Iterator<MasterReply.Entry> listCurrent(long directory) {
-    return list(directory);
-  }
+  Iterator<MasterReply.Entry> listCurrent(long directory);
 
   /** Gives a copy the extended attributes that its maker may set, but no settings of a bucket. */
-  default void copyXattrs(long source, Attr copy) throws AshlarException {}
+  void copyXattrs(long source, Attr copy) throws AshlarException;
 
   /** See {@link dev.ashlar.client.VolumeGuard#directory}. */
-  default long volumeDirectory() throws AshlarException {
-    return 0;
-  }
+  long volumeDirectory() throws AshlarException;
 
-  default boolean isVersionedBucket(long directory) throws AshlarException {
-    return false;
-  }
+  boolean isVersionedBucket(long directory) throws AshlarException;
 
   /** The extended attributes that {@link FileAttributes#isCopied}. */
-  default Map<String, byte[]> xattrs(long inode) throws AshlarException {
-    return Map.of();
-  }
+  Map<String, byte[]> xattrs(long inode) throws AshlarException;
 
   /**
    * Commits a file, which was staged with their mode, with as many of its attributes as allowed.
    */
-  default Attr commit(FileWriter writer, @Nullable FileAttributes attributes, String chosenPolicy)
-      throws AshlarException {
-    return writer.commit();
-  }
+  Attr commit(FileWriter writer, @Nullable FileAttributes attributes, String chosenPolicy)
+      throws AshlarException;
 
   /**
    * Clones a file with the extended attributes that {@link #copyXattrs} copies.
    *
    * @param access null for that of a new file
    */
-  default Attr copyFile(
+  Attr copyFile(
       long source, long parent, String name, StageOptions options, @Nullable FileAttributes access)
-      throws AshlarException {
-    return cloneFile(source, parent, name, options);
-  }
+      throws AshlarException;
 
   /** Fails if a file has an object lock. */
-  default void requireUnlocked(String path, long file) throws AshlarException {}
+  void requireUnlocked(String path, long file) throws AshlarException;
 
   /** Allows the removal of the old versions below a directory, until it is closed. */
-  default Closeable lockTree(long directory) throws AshlarException {
-    return () -> {};
-  }
+  Closeable lockTree(long directory) throws AshlarException;
 
   /** Like {@link #list}, but treats a concurrently removed directory as empty. */
   default Iterator<MasterReply.Entry> listPresent(long directory) {
@@ -108,21 +94,19 @@ public interface RemoteFiles extends RemoteNames {
   /**
    * Call before an entry is removed, moved or replaced; see {@link dev.ashlar.client.VolumeGuard}.
    */
-  default void protectVolumes(long parent, String name) throws AshlarException {}
+  void protectVolumes(long parent, String name) throws AshlarException;
 
   /** The same for a command that asks before it removes a volume that nothing else needs. */
-  default void protectUsedVolumes(long parent, String name) throws AshlarException {}
+  void protectUsedVolumes(long parent, String name) throws AshlarException;
 
   /** Call before trees are removed; see {@link dev.ashlar.replication.Trees#requireRemovable}. */
-  default void requireRemovable(List<Long> directories) throws AshlarException {}
+  void requireRemovable(List<Long> directories) throws AshlarException;
 
   Attr mkdir(long parent, String name, int mode) throws AshlarException;
 
   /** Makes changes only while a name still refers to an inode. See {@link Guard}. */
-  default void whileNamed(long parent, String name, long inode, Guard.Action<AshlarException> steps)
-      throws AshlarException {
-    steps.run();
-  }
+  void whileNamed(long parent, String name, long inode, Guard.Action<AshlarException> steps)
+      throws AshlarException;
 
   /**
    * Removes an entry that was listed, unless it is gone. Fails if another object has its name now.
@@ -159,63 +143,38 @@ public interface RemoteFiles extends RemoteNames {
 
   FileWriter stage(long parent, String name, StageOptions options) throws AshlarException;
 
-  default FileWriter stageResumable(
+  FileWriter stageResumable(
       long parent, String name, StageOptions options, String source, boolean fences)
-      throws AshlarException {
-    return stage(parent, name, options);
-  }
+      throws AshlarException;
 
-  default void discardPart(long parent, String name) throws AshlarException {}
+  void discardPart(long parent, String name) throws AshlarException;
 
-  default Attr cloneFile(long source, long parent, String name, StageOptions options)
-      throws AshlarException {
-    throw unsupported("clone files");
-  }
+  Attr cloneFile(long source, long parent, String name, StageOptions options)
+      throws AshlarException;
 
-  default Attr setPolicy(long file, String policy) throws AshlarException {
-    throw unsupported("change policies");
-  }
+  Attr setPolicy(long file, String policy) throws AshlarException;
 
-  default void reencode(List<Long> inodes, String policy, ProgressListener progress)
-      throws AshlarException {
-    throw unsupported("change policies");
-  }
+  void reencode(List<Long> inodes, String policy, ProgressListener progress) throws AshlarException;
 
   /** Sets the policy that new files in a directory get. */
-  default void setDirectoryPolicy(long directory, String policy) throws AshlarException {
-    throw unsupported("change policies");
-  }
+  void setDirectoryPolicy(long directory, String policy) throws AshlarException;
 
   FileReader reader(long inode) throws AshlarException;
 
   FileReader reader(String path, boolean followLast) throws AshlarException;
 
-  /** For implementations written before these operations existed. */
-  private AshlarException unsupported(String action) {
-    return new AshlarException(
-        ErrorCode.UNSUPPORTED_VERSION, getClass().getName() + " cannot " + action);
-  }
-
   /** All quotas that the credentials may see. */
-  default List<TreeReply.Quota> quotas() throws AshlarException {
-    return List.of();
-  }
+  List<TreeReply.Quota> quotas() throws AshlarException;
 
   /** The quota usage of an object, excluding its children. */
-  default TreeReply.Totals charge(Attr object) throws AshlarException {
-    throw unsupported("count files");
-  }
+  TreeReply.Totals charge(Attr object) throws AshlarException;
 
   /** The totals of a tree and its quotas, if the masters keep them. */
-  default TreeReply.TreeUsage usage(long directory) throws AshlarException {
-    return new TreeReply.TreeUsage(null, List.of());
-  }
+  TreeReply.TreeUsage usage(long directory) throws AshlarException;
 
   /** The part of a quota's used bytes that is in files without a name, such as parts. */
-  default long unnamedBytes(TreeReply.Quota quota) throws AshlarException {
-    return 0;
-  }
+  long unnamedBytes(TreeReply.Quota quota) throws AshlarException;
 
   /** Gives a file that was cloned into the volume directory the store that its source uses. */
-  default void completeVolumeCopy(String sourcePath, String copy) throws AshlarException {}
+  void completeVolumeCopy(String sourcePath, String copy) throws AshlarException;
 }

@@ -3,6 +3,7 @@ package dev.ashlar.cli.remote;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.Guard;
 import dev.ashlar.client.ProgressListener;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
@@ -11,7 +12,9 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
 import java.io.ByteArrayOutputStream;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -436,5 +439,97 @@ public final class FakeRemote implements RemoteFiles {
   public synchronized void truncateContent(String path, int length) throws AshlarException {
     Node n = node(resolve(path, true).attr().inode());
     n.content = Arrays.copyOf(n.content, length);
+  }
+
+  @Override
+  public Iterator<MasterReply.Entry> listCurrent(long directory) {
+    return list(directory);
+  }
+
+  @Override
+  public void copyXattrs(long source, Attr copy) throws AshlarException {}
+
+  @Override
+  public long volumeDirectory() throws AshlarException {
+    return 0;
+  }
+
+  @Override
+  public boolean isVersionedBucket(long directory) throws AshlarException {
+    return false;
+  }
+
+  @Override
+  public Map<String, byte[]> xattrs(long inode) throws AshlarException {
+    return Map.of();
+  }
+
+  @Override
+  public Attr copyFile(
+      long source, long parent, String name, StageOptions options, @Nullable FileAttributes access)
+      throws AshlarException {
+    return cloneFile(source, parent, name, options);
+  }
+
+  @Override
+  public void requireUnlocked(String path, long file) throws AshlarException {}
+
+  @Override
+  public Closeable lockTree(long directory) throws AshlarException {
+    return () -> {};
+  }
+
+  @Override
+  public void protectVolumes(long parent, String name) throws AshlarException {}
+
+  @Override
+  public void protectUsedVolumes(long parent, String name) throws AshlarException {}
+
+  @Override
+  public void requireRemovable(List<Long> directories) throws AshlarException {}
+
+  @Override
+  public void whileNamed(long parent, String name, long inode, Guard.Action<AshlarException> steps)
+      throws AshlarException {
+    steps.run();
+  }
+
+  @Override
+  public FileWriter stageResumable(
+      long parent, String name, StageOptions options, String source, boolean fences)
+      throws AshlarException {
+    return stage(parent, name, options);
+  }
+
+  @Override
+  public void discardPart(long parent, String name) throws AshlarException {}
+
+  @Override
+  public List<TreeReply.Quota> quotas() throws AshlarException {
+    return List.of();
+  }
+
+  @Override
+  public TreeReply.Totals charge(Attr object) throws AshlarException {
+    throw new UnsupportedOperationException();
+  }
+
+  @Override
+  public TreeReply.TreeUsage usage(long directory) throws AshlarException {
+    return new TreeReply.TreeUsage(null, List.of());
+  }
+
+  @Override
+  public long unnamedBytes(TreeReply.Quota quota) throws AshlarException {
+    return 0;
+  }
+
+  @Override
+  public void completeVolumeCopy(String sourcePath, String copy) throws AshlarException {}
+
+  @Override
+  public Attr commit(FileWriter writer, @Nullable FileAttributes attributes, String chosenPolicy)
+      throws AshlarException {
+    return writer.commit();
   }
 }
