@@ -32,6 +32,7 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -219,11 +220,14 @@ public final class AshlarFiles implements Closeable {
    * may or may not show a concurrent change, and reports errors as {@link
    * java.io.UncheckedIOException}.
    *
-   * @throws java.nio.file.NotDirectoryException if the path is not a directory
+   * @throws NotDirectoryException if the path is not a directory
    */
   public Stream<FileStatus> list(String directory) throws IOException {
-    Path path = path(directory);
-    return Listing.below(session, path, provider.directory(path), 1);
+    FileStatus top = status(path(directory), true);
+    if (!top.isDirectory()) {
+      throw new NotDirectoryException(top.path());
+    }
+    return Listing.below(session, top, 1);
   }
 
   /**
@@ -237,9 +241,7 @@ public final class AshlarFiles implements Closeable {
     GivenOptions given = GivenOptions.of("walk", options, Kind.MAX_DEPTH, Kind.NOFOLLOW_LINKS);
     FileStatus top = status(path(path), given.followsLinks());
     int depth = given.get(Kind.MAX_DEPTH, Integer.class).orElse(Integer.MAX_VALUE);
-    return Stream.concat(
-        Stream.of(top),
-        Listing.below(session, path(path), top.inode(), top.isDirectory() ? depth : 0));
+    return Stream.concat(Stream.of(top), Listing.below(session, top, depth));
   }
 
   /**

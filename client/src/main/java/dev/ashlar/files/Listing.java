@@ -6,10 +6,8 @@ import dev.ashlar.client.tree.Subtrees;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.MasterReply;
+import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Path;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.Spliterator;
 import java.util.Spliterators;
 import java.util.function.Consumer;
@@ -19,36 +17,49 @@ import org.jspecify.annotations.Nullable;
 
 /** Streams a tree depth first. It holds one page of entries for each open level. */
 final class Listing extends Spliterators.AbstractSpliterator<FileStatus> {
-  /** Holds the length of its path only: a path per level would take quadratic memory. */
-  private record Level(long inode, int pathLength, DirectoryCursor entries) {}
-
   private final Session session;
-  private final int maxDepth;
-  private final Deque<Level> levels = new ArrayDeque<>();
-
-  /** The path of the last entry, which starts with those of all open levels. */
-  private String path;
-
+  private final Subtrees.Walk walk;
   private Snapshots.@Nullable Watch watch;
 
-  private Listing(Session session, String top, long inode, int maxDepth) {
+  /** The number of open directories. */
+  private int depth = 1;
+
+  /** The entry that the last step has found, until it is consumed. */
+  private @Nullable FileStatus found;
+
+  private Listing(Session session, FileStatus top, int maxDepth) {
     super(Long.MAX_VALUE, Spliterator.ORDERED | Spliterator.NONNULL);
     this.session = session;
-    this.maxDepth = maxDepth;
-    path = top;
-    descend(inode);
+    Subtrees.Visitor visitor =
+        new Subtrees.Visitor() {
+          @Override
+          public boolean visit(long parent, String path, MasterReply.Entry entry) {
+            found = new FileStatus(path, entry.attr());
+            boolean descends =
+                entry.attr().isDirectory() && entry.attr().size() > 0 && depth < maxDepth;
+            depth += descends ? 1 : 0;
+            return descends;
+          }
+
+          @Override
+          public void leave(long parent, String path, MasterReply.Entry directory) {
+            depth--;
+          }
+        };
+    walk =
+        new Subtrees.Walk(
+            (_, directory) -> open(directory.attr().inode()),
+            0,
+            top.path(),
+            new MasterReply.Entry("", top.attr()),
+            visitor);
   }
 
   /** Everything below a directory. It sends nothing until the stream is consumed. */
-  static Stream<FileStatus> below(Session session, Path directory, long inode, int maxDepth) {
-    return StreamSupport.stream(new Listing(session, directory.toString(), inode, maxDepth), false);
-  }
-
-  private void descend(long inode) {
-    if (levels.size() < maxDepth) {
-      DirectoryCursor entries = new DirectoryCursor(after -> page(inode, after));
-      levels.push(new Level(inode, path.length(), entries));
-    }
+  static Stream<FileStatus> below(Session session, FileStatus top, int maxDepth) {
+    return top.isDirectory() && maxDepth > 0
+        ? StreamSupport.stream(new Listing(session, top, maxDepth), false)
+        : Stream.empty();
   }
 
   /** The first page of the top directory starts the watch, which covers the whole tree. */
@@ -60,32 +71,33 @@ final class Listing extends Spliterators.AbstractSpliterator<FileStatus> {
 
   @Override
   public boolean tryAdvance(Consumer<? super FileStatus> action) {
-    while (!levels.isEmpty()) {
-      Level level = levels.element();
-      path = path.substring(0, level.pathLength);
-      MasterReply.Entry entry = next(level);
-      if (entry != null) {
-        path = Subtrees.child(path, entry.name());
-        if (entry.attr().isDirectory() && entry.attr().size() > 0) {
-          descend(entry.attr().inode());
-        }
-        action.accept(new FileStatus(path, entry.attr()));
-        return true;
+    try {
+      while (found == null && !walk.isDone()) {
+        walk.step();
       }
-      levels.pop();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
-    return false;
+    FileStatus next = found;
+    found = null;
+    if (next != null) {
+      action.accept(next);
+    }
+    return next != null;
   }
 
-  private MasterReply.@Nullable Entry next(Level level) {
-    try {
-      return level.entries.next();
-    } catch (AshlarException e) {
-      // A live directory is empty when it is removed. A snapshot is not, so its end is an error.
-      if (e.isMissing(level.inode) && !SnapshotIds.isFrozen(level.inode)) {
-        return null;
+  private Subtrees.Cursor open(long inode) {
+    DirectoryCursor entries = new DirectoryCursor(after -> page(inode, after));
+    return path -> {
+      try {
+        return entries.next();
+      } catch (AshlarException e) {
+        // A live directory is empty when it is removed. A snapshot is not, so its end is an error.
+        if (e.isMissing(inode) && !SnapshotIds.isFrozen(inode)) {
+          return null;
+        }
+        throw session.translate(session.path(path), e);
       }
-      throw new UncheckedIOException(session.translate(session.path(path), e));
-    }
+    };
   }
 }

@@ -17,7 +17,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 
 /**
- * Clones a tree file by file, with {@link Files#copy}. Unlike {@code Trees.cloneInto}, it needs no
+ * Clones a tree file by file, with {@link Files#copy}. Unlike {@code SnapshotClone}, it needs no
  * snapshot at either end, so credentials with a uid suffice.
  */
 final class TreeClone implements Subtrees.Visitor {

@@ -22,7 +22,7 @@ import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
-import java.util.function.BiConsumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Clones files and trees within the cluster. Not thread-safe; {@link Tasks} clone the files. */
@@ -82,32 +82,28 @@ public final class Copy {
     Attr attr =
         files.resolve(Paths.normalize(source), !recursive || Paths.meansDirectory(source)).attr();
     if (attr.isDirectory() ? recursive : !Paths.meansDirectory(source)) {
-      forecast.add(new Original(files, attr), name(source), to);
+      forecast.add(
+          new ClusterSource(files),
+          TreeWalk.Node.root(Paths.normalize(source), attr),
+          name(source),
+          to);
     }
   }
 
-  private record Original(RemoteFiles files, Attr attr) implements CopyForecast.Source {
+  private record ClusterSource(RemoteFiles files) implements CopyForecast.Source {
     @Override
-    public boolean isDirectory() {
-      return attr.isDirectory();
+    public Totals charge(TreeWalk.Node entry, boolean exact) throws IOException {
+      return exact ? files.charge(entry.attr()) : new Totals(0, entry.attr().size(), 0, 1);
     }
 
     @Override
-    public Totals charge(boolean exact) throws IOException {
-      return exact ? files.charge(attr) : new Totals(0, attr.size(), 0, 1);
+    public @Nullable Totals below(TreeWalk.Node directory) throws IOException {
+      return files.usage(directory.attr().inode()).totals();
     }
 
     @Override
-    public @Nullable Totals below() throws IOException {
-      return files.usage(attr.inode()).totals();
-    }
-
-    @Override
-    public void list(BiConsumer<String, CopyForecast.Source> entries) {
-      files
-          .listCurrent(attr.inode())
-          .forEachRemaining(
-              entry -> entries.accept(entry.name(), new Original(files, entry.attr())));
+    public Stream<MasterReply.Entry> list(TreeWalk.Node directory, Tasks tasks) {
+      return TreeWalk.stream(files.listCurrent(directory.attr().inode()));
     }
   }
 

@@ -4,20 +4,20 @@ import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.walk.Tasks;
+import dev.ashlar.cli.walk.TreeWalk;
+import dev.ashlar.cli.walk.TreeWalk.Node;
 import dev.ashlar.client.tree.QuotaLimits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply.Entry;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.io.IOException;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -26,19 +26,18 @@ import org.jspecify.annotations.Nullable;
  * will skip are not counted. Without a quota at the target, no source is read.
  */
 final class CopyForecast {
-  /** An object that is to be copied. */
+  /** The file system from which a copy reads. */
   interface Source {
-    boolean isDirectory();
-
-    /** The quota usage of the copy, excluding children. Only an upper bound unless exact. */
-    Totals charge(boolean exact) throws IOException;
+    /** The quota usage of an entry's copy, excluding children. Only an upper bound unless exact. */
+    Totals charge(Node entry, boolean exact) throws IOException;
 
     /** The totals below a directory, if they are known without a walk. */
-    default @Nullable Totals below() throws IOException {
+    default @Nullable Totals below(Node directory) throws IOException {
       return null;
     }
 
-    void list(BiConsumer<String, Source> entries) throws IOException;
+    /** Reports the entries that it cannot examine to {@code tasks}. */
+    Stream<Entry> list(Node directory, Tasks tasks) throws IOException;
   }
 
   /** Finds the source of an operand, and passes it to the forecast. */
@@ -49,7 +48,7 @@ final class CopyForecast {
   /**
    * @param target null if the copy creates it
    */
-  private record Directory(Source source, @Nullable Attr target, List<TreeReply.Quota> quotas) {}
+  private record Directory(@Nullable Attr target, List<TreeReply.Quota> quotas) {}
 
   private final RemoteFiles files;
   private final boolean replace;
@@ -62,8 +61,6 @@ final class CopyForecast {
 
   /** The size of the sources that are large enough to have left a part. */
   private long resumableBytes;
-
-  private final Deque<Directory> pending = new ArrayDeque<>();
 
   /** Drops failures, which the copy itself reports. */
   private final Tasks tasks = new Tasks(1, _ -> {});
@@ -115,10 +112,8 @@ final class CopyForecast {
   private void requireRoom(List<String> sources, Operands operands, List<TreeReply.Quota> quotas)
       throws AshlarException {
     for (String source : sources) {
-      attempt(() -> operands.add(source, this));
-      while (!pending.isEmpty()) {
-        Directory next = pending.pop();
-        attempt(() -> addEntries(next));
+      if (!tasks.stopped()) {
+        tasks.guard("", () -> operands.add(source, this));
       }
     }
     for (TreeReply.Quota quota : quotas) {
@@ -132,50 +127,71 @@ final class CopyForecast {
     }
   }
 
-  private void attempt(Tasks.Task step) {
-    if (!tasks.stopped()) {
-      tasks.guard("", step);
-    }
-  }
-
   /**
    * @param name the name of the copy; empty to copy only the contents of a directory
    */
-  void add(Source source, String name, Destination to) throws IOException {
-    if (name.isEmpty() && to.directory() != null) {
-      pending.push(new Directory(source, exact ? to.directory() : null, top));
-    } else {
-      add(source, exact ? to.forSource(files, name).existing() : null, top);
-    }
-  }
-
-  private void add(Source source, @Nullable Attr existing, List<TreeReply.Quota> quotas)
-      throws IOException {
-    if (existing == null) {
-      book(quotas, source.charge(exact));
-      if (source.isDirectory()) {
-        pending.push(new Directory(source, null, quotas));
-      }
-    } else if (source.isDirectory() && existing.isDirectory()) {
-      pending.push(new Directory(source, existing, files.usage(existing.inode()).quotas()));
-    } else if (!source.isDirectory() && !existing.isDirectory() && replace) {
-      book(quotas, source.charge(true).plus(files.charge(existing).negated()));
-    }
-  }
-
-  private void addEntries(Directory directory) throws IOException {
-    Attr target = directory.target;
-    Totals known = target == null ? directory.source.below() : null;
-    if (known != null) {
-      book(directory.quotas, known);
+  void add(Source source, Node operand, String name, Destination to) throws IOException {
+    Directory target =
+        name.isEmpty() && to.directory() != null
+            ? open(source, operand, new Directory(exact ? to.directory() : null, top))
+            : add(source, operand, exact ? to.forSource(files, name).existing() : null, top);
+    if (target == null) {
       return;
     }
-    directory.source.list((name, entry) ->
-        attempt(() ->
-            add(
-                entry,
-                target == null ? null : Destination.existing(files, target.inode(), name),
-                directory.quotas)));
+    TreeWalk.walk(
+        tasks,
+        operand,
+        target,
+        (directory, _) -> source.list(directory, tasks),
+        new TreeWalk.Visitor<>() {
+          @Override
+          public @Nullable Directory enter(Node directory, Directory parent) throws IOException {
+            return add(source, directory, parent);
+          }
+
+          @Override
+          public void entry(Node entry, Directory parent) throws IOException {
+            if (!entry.attr().isDirectory()) {
+              var _ = add(source, entry, parent);
+            }
+          }
+        });
+  }
+
+  private @Nullable Directory add(Source source, Node entry, Directory parent) throws IOException {
+    Attr target = parent.target;
+    Attr existing =
+        target == null ? null : Destination.existing(files, target.inode(), entry.name());
+    return add(source, entry, existing, parent.quotas);
+  }
+
+  /** Counts one entry. Returns its target if the entries below it are still to be counted. */
+  private @Nullable Directory add(
+      Source source, Node entry, @Nullable Attr existing, List<TreeReply.Quota> quotas)
+      throws IOException {
+    boolean isDirectory = entry.attr().isDirectory();
+    if (existing == null) {
+      book(quotas, source.charge(entry, exact));
+      return isDirectory ? open(source, entry, new Directory(null, quotas)) : null;
+    }
+    if (isDirectory && existing.isDirectory()) {
+      return new Directory(existing, files.usage(existing.inode()).quotas());
+    }
+    if (!isDirectory && !existing.isDirectory() && replace) {
+      book(quotas, source.charge(entry, true).plus(files.charge(existing).negated()));
+    }
+    return null;
+  }
+
+  /** Returns null if it has counted everything below the directory at once. */
+  private @Nullable Directory open(Source source, Node directory, Directory copy)
+      throws IOException {
+    Totals known = copy.target == null ? source.below(directory) : null;
+    if (known == null) {
+      return copy;
+    }
+    book(copy.quotas, known);
+    return null;
   }
 
   private void book(List<TreeReply.Quota> quotas, Totals amount) {

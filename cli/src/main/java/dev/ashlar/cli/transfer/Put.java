@@ -21,11 +21,11 @@ import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Modes;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply.Entry;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -35,8 +35,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.Semaphore;
-import java.util.function.BiConsumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -118,40 +118,31 @@ public final class Put {
       String typed, Destination to, boolean recursive, CopyForecast forecast) throws IOException {
     Path source = LocalPaths.of(typed);
     BasicFileAttributes a = attributes(typed, recursive);
-    forecast.add(new Original(source, a), isContentsOnly(source) ? "" : name(source), to);
+    Attr attr = LocalAttributes.stat(a.isSymbolicLink() ? source : source.toRealPath());
+    forecast.add(
+        new LocalSource(),
+        Node.root(LocalPaths.text(source), attr),
+        isContentsOnly(source) ? "" : name(source),
+        to);
   }
 
-  private record Original(Path path, BasicFileAttributes attributes)
-      implements CopyForecast.Source {
+  private static final class LocalSource implements CopyForecast.Source {
     @Override
-    public boolean isDirectory() {
-      return attributes.isDirectory();
-    }
-
-    @Override
-    public Totals charge(boolean exact) throws IOException {
-      if (!exact || !attributes.isRegularFile()) {
-        return attributes.isOther()
+    public Totals charge(Node entry, boolean exact) throws IOException {
+      if (!exact || entry.type() != NodeType.FILE) {
+        return entry.type().isSpecial()
             ? Totals.NONE
-            : new Totals(0, exact ? 0 : attributes.size(), 0, 1);
+            : new Totals(0, exact ? 0 : entry.attr().size(), 0, 1);
       }
+      Path path = LocalPaths.of(entry.path());
       try (SourceFile file = new SourceFile(path, SourceFile.Stat.of(path))) {
         return new Totals(0, file.findDataBytes(), 0, 1);
       }
     }
 
     @Override
-    public void list(BiConsumer<String, CopyForecast.Source> entries) throws IOException {
-      try (DirectoryStream<Path> stream = Files.newDirectoryStream(path)) {
-        for (Path child : stream) {
-          entries.accept(
-              name(child),
-              new Original(
-                  child,
-                  Files.readAttributes(
-                      child, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS)));
-        }
-      }
+    public Stream<Entry> list(Node directory, Tasks tasks) throws IOException {
+      return LocalListing.list(directory.path(), tasks);
     }
   }
 

@@ -118,18 +118,19 @@ public final class TreeWalk<S> {
       Node root,
       S state,
       Visitor<S> visitor) {
-    Lister<S> lister =
-        (directory, _) ->
-            StreamSupport.stream(
-                Spliterators.spliteratorUnknownSize(
-                    list.apply(directory.attr.inode()), Spliterator.ORDERED),
-                false);
+    Lister<S> lister = (directory, _) -> stream(list.apply(directory.attr.inode()));
     walk(
         tasks,
         new Node(root.parent, root.name, Paths.normalize(root.path), root.attr),
         state,
         lister,
         visitor);
+  }
+
+  /** Adapts a listing of the cluster for a {@link Lister}. */
+  public static Stream<MasterReply.Entry> stream(Iterator<MasterReply.Entry> entries) {
+    return StreamSupport.stream(
+        Spliterators.spliteratorUnknownSize(entries, Spliterator.ORDERED), false);
   }
 
   /** Like the other {@code walk}, for any kind of tree. */

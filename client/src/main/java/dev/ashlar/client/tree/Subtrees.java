@@ -70,10 +70,35 @@ public final class Subtrees {
   /** Visits everything below a directory, and then leaves it. */
   public static void walk(Lister lister, long parent, String topPath, Entry top, Visitor visitor)
       throws IOException {
-    Deque<Level> levels = new ArrayDeque<>();
-    String path = topPath;
-    levels.push(new Level(parent, top, path.length(), lister.open(path, top)));
-    while (!levels.isEmpty()) {
+    Walk walk = new Walk(lister, parent, topPath, top, visitor);
+    while (!walk.isDone()) {
+      walk.step();
+    }
+  }
+
+  /** A walk that its caller advances, for example as a stream is consumed. For one thread. */
+  public static final class Walk {
+    private final Lister lister;
+    private final Visitor visitor;
+    private final Deque<Level> levels = new ArrayDeque<>();
+
+    /** The path of the last entry, which starts with those of all open levels. */
+    private String path;
+
+    public Walk(Lister lister, long parent, String topPath, Entry top, Visitor visitor) {
+      this.lister = lister;
+      this.visitor = visitor;
+      path = topPath;
+      levels.push(new Level(parent, top, path.length(), lister.open(path, top)));
+    }
+
+    /** Whether it has left the top directory. */
+    public boolean isDone() {
+      return levels.isEmpty();
+    }
+
+    /** Visits the next entry, or leaves a directory that has no more. */
+    public void step() throws IOException {
       Level level = levels.element();
       long inode = level.directory.attr().inode();
       path = path.substring(0, level.pathLength);
