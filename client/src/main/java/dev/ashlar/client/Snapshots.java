@@ -13,6 +13,7 @@ import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.names.Retention;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.SecurityRequest;
@@ -32,6 +33,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The snapshots of directories. Get this object from {@link AshlarFileSystem#snapshots}.
@@ -124,7 +126,13 @@ public final class Snapshots {
    * @param note the holder's own text of up to 512 bytes; repeating the call replaces it
    */
   public void hold(long directory, String name, String holder, String note) throws AshlarException {
-    masters().run(new TreeCommand.HoldSnapshot(directory, name, holder, note));
+    hold(directory, name, holder, note, null);
+  }
+
+  /** Like the other {@code hold}, with the state of the replication job whose last round it is. */
+  public void hold(long directory, String name, String holder, String note, @Nullable JobNote job)
+      throws AshlarException {
+    masters().run(new TreeCommand.HoldSnapshot(directory, name, holder, note, job));
   }
 
   /** Ends a hold. Returns false if there is no such hold or snapshot. */

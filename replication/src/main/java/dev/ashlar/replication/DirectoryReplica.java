@@ -18,6 +18,7 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.directory.LockedVersions;
@@ -108,8 +109,9 @@ public record DirectoryReplica(
     }
 
     @Override
-    public void hold(Point snapshot, String holder, String note) throws AshlarException {
-      fs.snapshots().hold(directory(), snapshot.name(), holder, note);
+    public void hold(Point snapshot, String holder, String note, @Nullable JobNote job)
+        throws AshlarException {
+      fs.snapshots().hold(directory(), snapshot.name(), holder, note, job);
     }
 
     @Override

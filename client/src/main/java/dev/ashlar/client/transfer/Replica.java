@@ -3,6 +3,7 @@ package dev.ashlar.client.transfer;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
 import java.time.Duration;
@@ -33,7 +34,7 @@ public interface Replica {
     Map<String, TreeReply.Protection> protections() throws IOException;
 
     /** Keeps a snapshot from being removed until the holder is released. */
-    void hold(Point snapshot, String holder, String note) throws IOException;
+    void hold(Point snapshot, String holder, String note, @Nullable JobNote job) throws IOException;
 
     /** Ends a hold. */
     void release(Point snapshot, String holder) throws IOException;

@@ -43,6 +43,9 @@ public final class FeatureLevel {
   /** The outcome of a packed file has the reason of its refusal, with the argument. */
   public static final int TYPED_OUTCOMES = 8;
 
+  /** The hold of a round stores the state of its job in a field. */
+  public static final int JOB_NOTES = 8;
+
   /** The level of the previous release. No cluster serves clients at a lower one. */
   public static final int PREVIOUS = 7;
 

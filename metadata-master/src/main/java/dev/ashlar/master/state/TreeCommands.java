@@ -35,7 +35,8 @@ public record TreeCommands(Changes c) {
       case TreeCommand.LockSnapshot m ->
           done(() -> protections.lock(new Target(m.directory(), m.name()), m.termMs(), m.now()));
       case TreeCommand.HoldSnapshot m ->
-          done(() -> protections.hold(new Target(m.directory(), m.name()), m.holder(), m.note()));
+          done(() ->
+              protections.hold(new Target(m.directory(), m.name()), m.holder(), m.note(), m.job()));
       case TreeCommand.HoldSnapshotForSend m -> {
         ClientLeases.require(c, m.clientLease(), c.owner().client());
         yield done(

@@ -3,11 +3,13 @@ package dev.ashlar.master.state;
 import static org.junit.jupiter.api.Assertions.assertAll;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.ReplicaRow;
 import dev.ashlar.protocol.codec.DecodeException;
 import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -60,6 +62,22 @@ final class ReplicaFormatsTest {
                 new TreeCommand.CreateSnapshotSet(List.of(snapshot), List.of(freeze))),
         () -> assertEntry("d72f4d" + STORED_JOB, new TreeCommand.PutSiteJob(JOB)),
         () -> assertEntry("d82f050473697465", new TreeCommand.RemoveSiteJob("site")));
+  }
+
+  @Test
+  void holdHasTheNoteOfItsJobOnlyIfThereIsOne() {
+    JobNote note = new JobNote(new JobNote.Job("a", 2, "8d", 3, true, 4), null, 5, "p");
+    assertAll(
+        () -> assertRow("050168016e00", new ProtectionRow.Hold("h", "n", 0, null)),
+        () ->
+            assertRow(
+                "150168016e00010e09016104023864060108000a0170",
+                new ProtectionRow.Hold("h", "n", 0, note)),
+        () -> assertEntry("862006020172016800", new TreeCommand.HoldSnapshot(1, "r", "h", "")),
+        () ->
+            assertEntry(
+                "862016020172016800010e09016104023864060108000a0170",
+                new TreeCommand.HoldSnapshot(1, "r", "h", "", note)));
   }
 
   private static void assertRow(String hex, Record row) throws DecodeException {

@@ -12,6 +12,7 @@ import dev.ashlar.master.state.table.SnapshotView;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
@@ -21,6 +22,7 @@ import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectCommand;
@@ -85,6 +87,31 @@ final class ReplicaRolesTest {
 
   private Command.SetXattr touch(long inode) {
     return new Command.SetXattr(inode, "user.a", new byte[1], false, false);
+  }
+
+  @Test
+  void fieldOfAHoldCountsOnceAllMastersStoreIt() {
+    upgrade();
+    snapshot("r1");
+    JobNote note =
+        new JobNote(new JobNote.Job("0000002a", 1, "none", 0, false, 0), null, 1, "field");
+    var hold = new TreeCommand.HoldSnapshot(data, "r1", CopyHolds.COPY, NOTE, note);
+    done(w.ask(hold));
+    assertEquals("/data at site", peer());
+
+    w.raiseLevel(FeatureLevel.JOB_NOTES);
+    assertEquals("/data at site", peer());
+    done(w.ask(hold));
+    assertEquals("field", peer());
+
+    hold(data, "r1", CopyHolds.COPY); // as a job of 0.7.0 does
+    assertEquals("/data at site", peer());
+  }
+
+  private String peer() {
+    try (ReadTxn txn = w.store.read()) {
+      return ReplicaStates.all(SnapshotView.tables(txn)).getFirst().peer();
+    }
   }
 
   @Test

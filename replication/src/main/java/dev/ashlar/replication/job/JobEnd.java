@@ -9,6 +9,7 @@ import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.replication.directory.DirectorySide;
 import dev.ashlar.replication.directory.ReplicatedDirectory;
 import dev.ashlar.replication.directory.TreeReceiver;
@@ -36,7 +37,7 @@ public final class JobEnd {
     JobNote note = own.note(CopyHolds.COPY).orElse(null);
     Point left = new Point("", 0, leftMs * 1_000_000);
     if (note == null
-        || note.job().settings().expiredByAge(List.of(left), 0, own.now()).isEmpty()
+        || JobSettings.of(note.job()).expiredByAge(List.of(left), 0, own.now()).isEmpty()
         || !own.points.stream().allMatch(own::belongsToJob)) {
       return false;
     }

@@ -8,7 +8,8 @@ import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.internal.names.ScheduledNames;
-import dev.ashlar.replication.job.JobNote.Job;
+import dev.ashlar.protocol.message.JobNote;
+import dev.ashlar.protocol.message.JobNote.Job;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -67,7 +68,7 @@ final class JobHistory {
         own.map(JobNote::job)
             .or(() ->
                 copy.note(CopyHolds.SOURCE + from.id()).or(() -> reversed).map(JobNote::reverse))
-            .map(Job::settings)
+            .map(JobSettings::of)
             .orElse(JobSettings.initial(rounds, given.keep() == null));
     settings = earlier.with(given);
     if (!settings.lock().equals(earlier.lock())) {
@@ -76,9 +77,9 @@ final class JobHistory {
     Duration every =
         own.map(JobNote::job)
             .or(() -> reversed.map(JobNote::reverse))
-            .map(Job::every)
+            .map(each -> Duration.ofMillis(each.everyMs()))
             .orElse(Duration.ZERO);
-    job = new Job(to.id(), settings, Objects.requireNonNullElse(given.every(), every));
+    job = settings.forJob(to.id(), Objects.requireNonNullElse(given.every(), every));
     if (incoming != null) {
       reverse = reversed.isPresent() ? incoming : null;
     } else if (base != null
@@ -86,8 +87,8 @@ final class JobHistory {
         && !rounds.isEmpty()) {
       // The reverse job could not store its settings, or has lost them.
       reverse =
-          new Job(
-              from.id(), JobSettings.initial(source.named(SnapshotList.prefix(from.id())), true));
+          JobSettings.initial(source.named(SnapshotList.prefix(from.id())), true)
+              .forJob(from.id(), Duration.ZERO);
     } else {
       reverse = own.map(JobNote::reverse).orElse(null);
     }
@@ -117,7 +118,7 @@ final class JobHistory {
     SnapshotList source = new SnapshotList(from.replica());
     return source.has(snapshot)
         && Calls.attempt(
-            () -> source.hold(snapshot, CopyHolds.SOURCE + job.id(), ""), ErrorCode.NOT_FOUND);
+            () -> source.hold(snapshot, CopyHolds.SOURCE + job.id()), ErrorCode.NOT_FOUND);
   }
 
   /** Adds a snapshot that has arrived to the history of the copy. */
@@ -129,7 +130,7 @@ final class JobHistory {
     Point received = Objects.requireNonNullElse(copy.find(sent), sent);
     boolean scheduled = ScheduledNames.matches(sent.name());
     if (scheduled) {
-      copy.hold(received, CopyHolds.HISTORY, "");
+      copy.hold(received, CopyHolds.HISTORY);
     }
     List<Point> series =
         scheduled
@@ -159,10 +160,10 @@ final class JobHistory {
     protect(copy, sent);
     Point received = Objects.requireNonNullElse(copy.find(sent), sent);
     long takenMs = sent.createdNs() / 1_000_000;
-    copy.moveHold(received, CopyHolds.COPY, new JobNote(job, reverse, takenMs, from.title()));
+    copy.moveHold(received, CopyHolds.COPY, JobNotes.create(job, reverse, takenMs, from.title()));
     new SnapshotList(from.replica())
         .moveHold(
-            sent, CopyHolds.SOURCE + job.id(), new JobNote(job, reverse, takenMs, to.title()));
+            sent, CopyHolds.SOURCE + job.id(), JobNotes.create(job, reverse, takenMs, to.title()));
   }
 
   /** Removes the rounds that the settings no longer keep, to make room for the next one. */
@@ -178,7 +179,7 @@ final class JobHistory {
     List<Point> rounds = copy.named(SnapshotList.prefix(job.id()));
     Instant now = copy.now();
     List<Point> expired = expired(copy, job, source, 0, now);
-    List<Point> anyway = expired(copy, new Job(job.id(), earlier), source, 0, now);
+    List<Point> anyway = expired(copy, earlier.forJob(job.id(), Duration.ZERO), source, 0, now);
     long more =
         expired.stream().filter(point -> !anyway.contains(point) && !copy.isLocked(point)).count();
     if (more > 0) {
@@ -225,10 +226,10 @@ final class JobHistory {
     List<Point> rounds = side.named(SnapshotList.prefix(job.id()));
     return Stream.concat(
             (later == 0
-                    ? job.settings().expired(rounds, now)
-                    : job.settings().expiredByAge(rounds, later, now))
+                    ? JobSettings.of(job).expired(rounds, now)
+                    : JobSettings.of(job).expiredByAge(rounds, later, now))
                 .stream(),
-            job.settings().expired(side.heldBy(CopyHolds.HISTORY), now).stream()
+            JobSettings.of(job).expired(side.heldBy(CopyHolds.HISTORY), now).stream()
                 .filter(point -> !other.has(point)))
         .toList();
   }

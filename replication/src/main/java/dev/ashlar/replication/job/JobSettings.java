@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.names.Retention;
 import dev.ashlar.protocol.internal.names.ScheduledNames;
+import dev.ashlar.protocol.message.JobNote;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -49,6 +50,23 @@ public record JobSettings(int keep, Retention retain, Duration lock, boolean wit
         @Nullable Boolean withSnapshots) {
       this(keep, retain, lock, withSnapshots, null);
     }
+  }
+
+  /** Fails with IllegalArgumentException if the periods are malformed. */
+  public static JobSettings of(JobNote.Job job) {
+    return new JobSettings(
+        job.keep(),
+        Retention.parse(job.retain()),
+        Duration.ofMillis(job.lockMs()),
+        job.withSnapshots());
+  }
+
+  /**
+   * @param every zero if the rounds have no interval
+   */
+  JobNote.Job forJob(String id, Duration every) {
+    return new JobNote.Job(
+        id, keep, retain.toString(), lock.toMillis(), withSnapshots, every.toMillis());
   }
 
   /** Only the newest rounds, as 0.4.0 keeps them. */

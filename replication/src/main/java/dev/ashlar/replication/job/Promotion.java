@@ -12,6 +12,7 @@ import dev.ashlar.protocol.internal.names.CopyHolds;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.message.ReplicaState;

@@ -18,6 +18,7 @@ import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.CopyHolds;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.replication.directory.CopyLocks;
 import dev.ashlar.replication.directory.CopyNote;
@@ -26,6 +27,7 @@ import dev.ashlar.replication.directory.DirectorySide;
 import dev.ashlar.replication.directory.LockedVersions;
 import dev.ashlar.replication.directory.ReplicatedDirectory;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -177,11 +179,12 @@ public record ReplicationJob(
       base = from.replica.snapshot(unusedName(SnapshotList.prefix(to.id), own, own), false);
     }
     if (!held.equals(List.of(base))) {
-      JobNote.Job job = new JobNote.Job(to.id, JobSettings.initial(List.of(), true));
+      JobNote.Job job = JobSettings.initial(List.of(), true).forJob(to.id, Duration.ZERO);
       own.moveHold(
           base,
           holder,
-          own.note(holder).orElse(new JobNote(job, null, base.createdNs() / 1_000_000, to.title)));
+          own.note(holder)
+              .orElse(JobNotes.create(job, null, base.createdNs() / 1_000_000, to.title)));
     }
     if (base.name().equals(promoted)) {
       List<Point> later =

@@ -9,9 +9,11 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.CopyHolds;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.directory.ReplicatedDirectory;
+import dev.ashlar.replication.previous.PreviousRelease;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -98,17 +100,17 @@ final class SnapshotList {
     return points.reversed().stream()
         .flatMap(point -> holds(point).stream())
         .filter(hold -> hold.holder().equals(holder))
-        .flatMap(hold -> JobNote.parse(hold.note()).stream())
+        .flatMap(hold -> JobNotes.read(hold).stream())
         .findFirst();
   }
 
-  void hold(Point point, String holder, String note) throws IOException {
-    protector.hold(point, holder, note);
+  void hold(Point point, String holder) throws IOException {
+    protector.hold(point, holder, "", null);
   }
 
   /** Makes one snapshot the only one with this holder. */
   void moveHold(Point point, String holder, JobNote note) throws IOException {
-    hold(point, holder, note.text());
+    protector.hold(point, holder, PreviousRelease.text(note), note);
     release(holder, heldBy(holder).stream().filter(other -> !other.equals(point)).toList());
   }
 

@@ -18,7 +18,7 @@ import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.directory.CopySettings;
-import dev.ashlar.replication.job.JobNote;
+import dev.ashlar.replication.job.JobNotes;
 import dev.ashlar.replication.job.ReplicationJob;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.lifecycle.VolumeService;
@@ -135,7 +135,9 @@ public final class SiteAccess {
                 || !isVolume(state.name())
                 || !job.covers(state)
                 || (job.member(state.name()).isEmpty()
-                    && !state.peer().equals(JobNote.shortened(source.side(state.name()).title()))));
+                    && !state
+                        .peer()
+                        .equals(JobNotes.shortened(source.side(state.name()).title()))));
     return copies;
   }
 
@@ -159,7 +161,7 @@ public final class SiteAccess {
 
   /** Keeps the snapshot of a round while later rounds are incomplete. */
   void hold(Member member) throws IOException {
-    protector(member).hold(point(member), CopyHolds.SITE, "");
+    protector(member).hold(point(member), CopyHolds.SITE, "", null);
   }
 
   void release(List<Member> members) throws IOException {

@@ -5,8 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.codec.DecodeException;
 import dev.ashlar.protocol.codec.RecordCodec;
-import dev.ashlar.replication.job.JobNote;
-import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -33,15 +31,5 @@ class CopyNoteTest {
     CopyNote stored = RecordCodec.decode(CopyNote.class, bytes);
     assertEquals(7, stored.lockedUpTo());
     assertTrue(stored.lacks().contains(CopyNote.TOO_LARGE));
-  }
-
-  @Test
-  void holdOfAJobKeepsItsIntervalAndOneOfAnOlderReleaseHasNone() {
-    for (String interval : List.of("", "/300")) {
-      String text = "0a1b2c3d/2/24h,8d/0/false" + interval + " - 1700000000000 /p at site:7420";
-      JobNote note = JobNote.parse(text).orElseThrow();
-      assertEquals(Duration.ofSeconds(interval.isEmpty() ? 0 : 300), note.job().every());
-      assertEquals(text, note.text());
-    }
   }
 }

@@ -7,6 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.client.transfer.Replica.Point;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.names.Retention;
+import dev.ashlar.protocol.message.JobNote;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.previous.PreviousRelease;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -84,15 +87,28 @@ class JobSettingsTest {
         "0a1b2c3d/3/24h,30d,12m/604800/true 99887766/2/none/0/false 1798536088026 /my files at a:7420";
     JobNote note =
         new JobNote(
-            new JobNote.Job(
-                "0a1b2c3d",
-                new JobSettings(3, Retention.parse("24h,30d,12m"), Duration.ofDays(7), true)),
-            new JobNote.Job("99887766", JobSettings.last(2)),
+            new JobSettings(3, Retention.parse("24h,30d,12m"), Duration.ofDays(7), true)
+                .forJob("0a1b2c3d", Duration.ZERO),
+            JobSettings.last(2).forJob("99887766", Duration.ZERO),
             1798536088026L,
             "/my files at a:7420");
-    assertEquals(text, note.text());
-    assertEquals(Optional.of(note), JobNote.parse(text));
-    assertEquals(Optional.empty(), JobNote.parse(text.replace("/3/", "/0/")));
-    assertEquals(Optional.empty(), JobNote.parse("a user's own note"));
+    assertEquals(text, PreviousRelease.text(note));
+    assertEquals(Optional.of(note), read(text));
+    assertEquals(Optional.empty(), read(text.replace("/3/", "/0/")));
+    assertEquals(Optional.empty(), read("a user's own note"));
+  }
+
+  @Test
+  void textKeepsTheIntervalAndThatOfAnOlderReleaseHasNone() {
+    for (String interval : List.of("", "/300")) {
+      String text = "0a1b2c3d/2/24h,8d/0/false" + interval + " - 1700000000000 /p at site:7420";
+      JobNote note = read(text).orElseThrow();
+      assertEquals(interval.isEmpty() ? 0 : 300_000, note.job().everyMs());
+      assertEquals(text, PreviousRelease.text(note));
+    }
+  }
+
+  private static Optional<JobNote> read(String text) {
+    return JobNotes.read(new TreeReply.Hold("job", text, null));
   }
 }

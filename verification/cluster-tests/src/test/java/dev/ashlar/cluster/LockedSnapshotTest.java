@@ -222,7 +222,8 @@ class LockedSnapshotTest {
 
     volumes.hold(snapshot, "job", "note");
     assertEquals(
-        List.of(new TreeReply.Hold("job", "note")), volumes.protections(volume).get("s").holds());
+        List.of(new TreeReply.Hold("job", "note", null)),
+        volumes.protections(volume).get("s").holds());
     assertTrue(volumes.release(snapshot, "job"));
     assertFalse(volumes.release(snapshot, "job"));
     volumes.remove(snapshot);

@@ -12,6 +12,7 @@ import dev.ashlar.protocol.internal.damage.LostPiece;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.OutgrownPolicies;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.volume.attachment.AttachedVolume;
@@ -419,7 +420,13 @@ public final class VolumeService {
 
   /** See {@link Snapshots#hold}. */
   public void hold(VolumeRef snapshot, String holder, String note) throws AshlarException {
-    fs.snapshots().hold(catalog.directoryOf(snapshot), snapshot.toString(), holder, note);
+    hold(snapshot, holder, note, null);
+  }
+
+  /** Like the other {@code hold}, with the state of the replication job whose last round it is. */
+  public void hold(VolumeRef snapshot, String holder, String note, @Nullable JobNote job)
+      throws AshlarException {
+    fs.snapshots().hold(catalog.directoryOf(snapshot), snapshot.toString(), holder, note, job);
   }
 
   /** See {@link Snapshots#release}. */

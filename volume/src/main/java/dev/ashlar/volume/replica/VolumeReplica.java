@@ -13,6 +13,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
@@ -165,8 +166,9 @@ public final class VolumeReplica implements Replica, SideRoles.OfVolume {
     }
 
     @Override
-    public void hold(Point snapshot, String holder, String note) throws AshlarException {
-      volumes.hold(at(snapshot.name()), holder, note);
+    public void hold(Point snapshot, String holder, String note, @Nullable JobNote job)
+        throws AshlarException {
+      volumes.hold(at(snapshot.name()), holder, note, job);
     }
 
     @Override

@@ -1,7 +1,9 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.OptionalTail;
 import dev.ashlar.protocol.codec.Tag;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Commands on whole directory trees: snapshots and quotas. They are answered by {@link
@@ -134,11 +136,17 @@ public sealed interface TreeCommand extends Command.Extension {
    * Keeps a snapshot, named as in {@link LockSnapshot}, until the hold is released.
    *
    * @param note the holder's own text; repeating the command replaces it
+   * @param job null unless the snapshot is the last round of a replication job
    */
   @Tag(4102)
   @Needs(Privilege.WRITE_FILES)
-  record HoldSnapshot(long directory, String name, String holder, String note)
-      implements TreeCommand {}
+  record HoldSnapshot(
+      long directory, String name, String holder, String note, @OptionalTail @Nullable JobNote job)
+      implements TreeCommand {
+    public HoldSnapshot(long directory, String name, String holder, String note) {
+      this(directory, name, holder, note, null);
+    }
+  }
 
   /** Holds a snapshot until a client lease ends. Each lease can hold one. */
   @Tag(4103)

@@ -142,7 +142,7 @@ public sealed interface TreeReply extends MasterReply.Tree {
   }
 
   /** See {@link TreeCommand.HoldSnapshot}. */
-  record Hold(String holder, String note) {}
+  record Hold(String holder, String note, @Nullable JobNote job) {}
 
   /**
    * @param next empty on the last page; any page may have no items

@@ -3,10 +3,11 @@ package dev.ashlar.monitor.console;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.names.CopyHolds;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.job.JobNote;
+import dev.ashlar.replication.job.JobNotes;
 import dev.ashlar.replication.job.JobSettings;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -54,7 +55,7 @@ record ReplicationView(
       for (TreeReply.Hold hold : base.holds()) {
         boolean incoming = hold.holder().equals(CopyHolds.COPY);
         if (incoming || hold.holder().startsWith(CopyHolds.SOURCE)) {
-          JobNote.parse(hold.note())
+          JobNotes.read(hold)
               .ifPresent(note ->
                   jobs.add(of(path, volume, incoming, note, nowMs).with(sides, sites, nowMs)));
         }
@@ -66,7 +67,7 @@ record ReplicationView(
 
   private static ReplicationView of(
       String path, String volume, boolean incoming, JobNote note, long nowMs) {
-    JobSettings settings = note.job().settings();
+    JobSettings settings = JobSettings.of(note.job());
     return new ReplicationView(
         path,
         volume,

@@ -26,9 +26,9 @@ import java.util.Map;
  */
 public record ReplicaRoles(Changes c) {
 
-  /** A hold without a note only reserves a snapshot that is being sent. */
-  public void held(Target snapshot, String holder, String note) {
-    if (!c.has(OldLevel.REPLICA_ROLES) || note.isEmpty()) {
+  public void held(Target snapshot, ProtectionRow.Hold hold) {
+    String holder = hold.holder();
+    if (!c.has(OldLevel.REPLICA_ROLES) || hold.isReservation()) {
       return;
     }
     Subject subject = Subject.of(snapshot);

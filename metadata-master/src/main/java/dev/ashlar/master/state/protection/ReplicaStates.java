@@ -10,15 +10,17 @@ import dev.ashlar.master.state.table.ReplicaRow.Subject;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.internal.names.CopyHolds;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.migration.TextNotes;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Matcher;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /** Describes the parts that directories and volumes have in replication jobs. */
@@ -63,7 +65,7 @@ public final class ReplicaStates {
       Subject subject = Subject.of(round);
       for (ProtectionRow.Hold hold : found.row().holds()) {
         if (hold.holder().startsWith(CopyHolds.SOURCE)
-            && !hold.note().isEmpty() // such a hold only reserves a snapshot that is being sent
+            && !hold.isReservation()
             && !hold.holder().equals(rows.getOrDefault(subject, ReplicaRow.NONE).holder())) {
           states.add(
               describe(
@@ -80,23 +82,20 @@ public final class ReplicaStates {
   /** Adds to a role what the job has noted in its hold. */
   static ReplicaState describe(Tables t, Subject subject, ReplicaRow row, List<SiteJob> jobs) {
     String name = subject.isVolume() ? subject.volume() : subject.path(t);
-    Matcher note =
-        CopyHolds.NOTE.matcher(
-            ProtectionRow.of(t, new Target(subject.directory(), row.round())).holds().stream()
-                .filter(hold -> hold.holder().equals(row.holder()))
-                .map(ProtectionRow.Hold::note)
-                .findFirst()
-                .orElse(""));
-    boolean noted = note.matches();
+    Optional<JobNote> note =
+        ProtectionRow.of(t, new Target(subject.directory(), row.round())).holds().stream()
+            .filter(hold -> hold.holder().equals(row.holder()))
+            .findFirst()
+            .flatMap(hold -> TextNotes.read(hold.job(), hold.note()));
     return new ReplicaState(
         subject.isVolume() ? "" : name,
         subject.volume(),
         row.role(),
-        noted ? note.group(1).split("/", 2)[0] : "",
-        noted ? note.group(4) : "",
+        note.map(each -> each.job().id()).orElse(""),
+        note.map(JobNote::peer).orElse(""),
         row.round().substring(row.round().indexOf('@') + 1),
-        noted ? Long.parseLong(note.group(3)) : 0,
-        noted ? CopyHolds.interval(note.group(1)).toMillis() : 0,
+        note.map(JobNote::takenMs).orElse(0L),
+        note.map(each -> each.job().everyMs()).orElse(0L),
         row.receiving(),
         jobs.stream().filter(job -> job.has(name)).map(SiteJob::name).findFirst().orElse(""));
   }

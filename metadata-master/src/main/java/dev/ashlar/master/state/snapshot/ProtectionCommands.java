@@ -16,17 +16,21 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.TreeCommand;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Sets and ends the locks and holds of snapshots. {@link ProtectionGuard} enforces them. */
 public record ProtectionCommands(Changes c) {
@@ -92,17 +96,20 @@ public record ProtectionCommands(Changes c) {
     }
   }
 
-  public void hold(Target target, String holder, String note) {
+  public void hold(Target target, String holder, String note, @Nullable JobNote given) {
+    JobNote job = c.has(FeatureLevel.JOB_NOTES) ? given : null;
     if (!SnapshotNames.isValid(holder)) {
       throw new Refusal(ErrorCode.INVALID, "The name of a holder " + SnapshotNames.RULE);
     }
-    if (note.getBytes(StandardCharsets.UTF_8).length > MAX_NOTE_BYTES) {
+    if (note.getBytes(StandardCharsets.UTF_8).length > MAX_NOTE_BYTES
+        || (job != null && RecordCodec.encode(job).length > MAX_NOTE_BYTES)) {
       throw new Refusal(
           ErrorCode.TOO_LARGE, "The note of a hold has at most " + MAX_NOTE_BYTES + " bytes");
     }
     new SafetySnapshotCommands(c).keep(target);
-    add(target, new Hold(holder, note, 0), MAX_NAMED_HOLDS);
-    new ReplicaRoles(c).held(target, holder, note);
+    Hold hold = new Hold(holder, note, 0, job);
+    add(target, hold, MAX_NAMED_HOLDS);
+    new ReplicaRoles(c).held(target, hold);
   }
 
   public void holdForSend(Target target, long clientLease) {
@@ -111,7 +118,7 @@ public record ProtectionCommands(Changes c) {
       throw new Refusal(
           ErrorCode.INVALID, "Client lease " + clientLease + " has held a snapshot already");
     }
-    add(target, new Hold(SEND_HOLDER + clientLease, "", clientLease), MAX_SEND_HOLDS);
+    add(target, new Hold(SEND_HOLDER + clientLease, "", clientLease, null), MAX_SEND_HOLDS);
     c.put(key, target);
   }
 

@@ -6,6 +6,8 @@ import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.codec.OptionalTail;
+import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.TreeReply;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -22,8 +24,15 @@ public record ProtectionRow(@Nullable LockTerm lock, List<Hold> holds) {
 
   /**
    * @param clientLease 0 unless the hold ends with that lease
+   * @param job null unless the snapshot is the last round of a replication job
    */
-  public record Hold(String holder, String note, long clientLease) {}
+  public record Hold(
+      String holder, String note, long clientLease, @OptionalTail @Nullable JobNote job) {
+    /** Whether a job's hold only reserves a snapshot that is being sent. */
+    public boolean isReservation() {
+      return job == null && note.isEmpty();
+    }
+  }
 
   /** The key of a row, and the value of SEND_HOLDS. */
   public record Target(long directory, String name) {
@@ -69,7 +78,7 @@ public record ProtectionRow(@Nullable LockTerm lock, List<Hold> holds) {
         target.directory,
         target.name,
         lock == null ? 0 : lock.expectedEndMs(clock),
-        holds.stream().map(hold -> new TreeReply.Hold(hold.holder, hold.note)).toList());
+        holds.stream().map(hold -> new TreeReply.Hold(hold.holder, hold.note, hold.job)).toList());
   }
 
   /** The key prefix of all protected snapshots of the same directory or volume. */

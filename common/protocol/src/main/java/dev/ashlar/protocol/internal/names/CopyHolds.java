@@ -1,8 +1,6 @@
 package dev.ashlar.protocol.internal.names;
 
-import java.time.Duration;
 import java.util.HexFormat;
-import java.util.regex.Pattern;
 
 /** The holds in which a replication keeps its state; see docs/design/FORMATS.md. */
 public final class CopyHolds {
@@ -24,21 +22,10 @@ public final class CopyHolds {
   /** The holder of the scheduled snapshots that a job has sent, and so removes. */
   public static final String HISTORY = "replication-history";
 
-  /** The note of a base: the job, its reverse, the time of the round, and the other side. */
-  public static final Pattern NOTE =
-      Pattern.compile("(\\S+) (\\S+) (-?\\d{1,18}) (.*)", Pattern.DOTALL);
-
   private CopyHolds() {}
 
   /** The id of the job that writes to a directory, by its path, or to a volume. */
   public static String jobId(long cluster, String name) {
     return HexFormat.of().toHexDigits(Long.hashCode(cluster) + name.hashCode());
-  }
-
-  /** The interval in the text of a job, or zero if it has none. */
-  public static Duration interval(String job) {
-    String[] fields = job.split("/", -1);
-    return Duration.ofSeconds(
-        fields.length > 5 && fields[5].matches("\\d{1,10}") ? Long.parseLong(fields[5]) : 0);
   }
 }
