@@ -309,22 +309,22 @@ class ReplicationJobTest {
     Data copy = source.at(second, "");
     source.replica().snapshot("release", true);
     source.write(2);
-    Replica.Point scheduled = source.replica().snapshot("auto-1", true);
+    Replica.Point scheduled = source.replica().snapshot("auto-20260101-000000", true);
     source.replicate(copy, "--with-snapshots --keep 1");
     source.write(3);
-    source.replica().snapshot("auto-2", true);
+    source.replica().snapshot("auto-20260102-000000", true);
     source.write(4);
     source.replicate(copy, "");
     assertEquals(source.snapshots(""), copy.snapshots(""));
     copy.expect("release", 1);
-    copy.expect("auto-1", 2);
-    copy.expect("auto-2", 3);
+    copy.expect("auto-20260101-000000", 2);
+    copy.expect("auto-20260102-000000", 3);
     copy.expect("", 4);
 
     source.replica().remove(scheduled);
     source.replica().remove(source.replica().named("release"));
     source.replicate(copy, "");
-    assertEquals(List.of("release", "auto-2"), copy.snapshots("").subList(0, 2));
+    assertEquals(List.of("release", "auto-20260102-000000"), copy.snapshots("").subList(0, 2));
     source.replicate(copy, "--end --keep 0");
     assertEquals(List.of("release"), copy.snapshots(""));
   }
@@ -357,8 +357,8 @@ class ReplicationJobTest {
     Data source = Data.create(false);
     Data copy = source.at(second, "");
     Replica replica = source.replica();
-    replica.snapshot("auto-1", true);
-    Replica.Point pruned = replica.snapshot("auto-2", true);
+    replica.snapshot("auto-20260101-000000", true);
+    Replica.Point pruned = replica.snapshot("auto-20260102-000000", true);
     ReplicationJob job =
         new ReplicationJob(
             RealWorld.INSTANCE,
