@@ -11,7 +11,7 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.LockGrant;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.nio.AshlarFileSystemProvider;
-import dev.ashlar.client.nio.internal.ProviderAccess;
+import dev.ashlar.client.nio.access.ProviderAccess;
 import dev.ashlar.client.tree.QuotaLimits;
 import dev.ashlar.client.tree.TreeDeleter;
 import dev.ashlar.files.FileOption.Kind;

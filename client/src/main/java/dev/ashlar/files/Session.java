@@ -2,7 +2,7 @@ package dev.ashlar.files;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.PosixFileSystem;
-import dev.ashlar.client.nio.internal.ProviderAccess;
+import dev.ashlar.client.nio.access.ProviderAccess;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;

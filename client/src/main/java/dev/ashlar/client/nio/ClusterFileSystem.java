@@ -6,7 +6,7 @@ import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.PosixOptions;
 import dev.ashlar.client.VolumeGuard;
-import dev.ashlar.client.nio.internal.ProviderAccess;
+import dev.ashlar.client.nio.access.ProviderAccess;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.concurrent.Turns;

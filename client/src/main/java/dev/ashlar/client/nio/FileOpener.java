@@ -11,7 +11,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 
 import dev.ashlar.client.OpenFile;
 import dev.ashlar.client.OpenMode;
-import dev.ashlar.client.nio.internal.ProviderAccess.Entry;
+import dev.ashlar.client.nio.access.ProviderAccess.Entry;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.errors.Calls;

@@ -4,7 +4,7 @@ import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.VolumeGuard;
-import dev.ashlar.client.nio.internal.ProviderAccess.Entry;
+import dev.ashlar.client.nio.access.ProviderAccess.Entry;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;

@@ -16,7 +16,7 @@ import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.StoredAcl;
-import dev.ashlar.client.nio.internal.ProviderAccess.Entry;
+import dev.ashlar.client.nio.access.ProviderAccess.Entry;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;

@@ -152,6 +152,7 @@ class ManualUsageTest {
     Set<String> names = new HashSet<>();
     for (String module :
         List.of(
+            "cli",
             "client",
             "common",
             "host",
@@ -159,6 +160,7 @@ class ManualUsageTest {
             "launcher",
             "maintenance",
             "replication",
+            "volume",
             "metadata-master")) {
       try (Stream<Path> files = Files.walk(SourceTree.ROOT.resolve(module))) {
         for (Path file :

@@ -37,7 +37,8 @@ class RecordCodecTest {
     for (Class<?> type : RandomRecords.members(Message.class)) {
       for (int i = 0; i < 50; i++) {
         Message message = (Message) records.record(type);
-        Message back = Messages.decode(ByteBuffer.wrap(Messages.encode(message)));
+        Message back =
+            RecordCodec.decodeTagged(Message.class, ByteBuffer.wrap(Messages.encode(message)));
         assertTrue(
             RandomRecords.same(message, back),
             () -> message + " came back as " + back + ", seed " + seed);

@@ -45,7 +45,12 @@ class FormatsTest {
       DecodeException e =
           assertThrows(
               DecodeException.class,
-              () -> RecordCodec.decodeTagged(Message.class, new byte[] {(byte) tag, 0}));
+              () ->
+                  RecordCodec.decodeTagged(
+                      Message.class,
+                      tag < 128
+                          ? new byte[] {(byte) tag, 0}
+                          : new byte[] {(byte) (tag | 128), (byte) (tag >> 7), 0}));
       assertEquals(FeatureLevel.tooOld("This client").getMessage(), e.getMessage());
     }
   }

@@ -1,4 +1,4 @@
-package dev.ashlar.client.nio.internal;
+package dev.ashlar.client.nio.access;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.PosixFileSystem;
