@@ -206,6 +206,19 @@ class VersionedFilesTest {
   }
 
   @Test
+  void fileWithManyNamesIsNotWrittenInPlaceIfTheLastIsInABucket() {
+    start(FeatureLevel.LATEST);
+    long file = file(Attr.ROOT, "outside");
+    for (int i = 0; i < 200; i++) {
+      attr(w.ask(new Command.HardLink(file, Attr.ROOT, "name" + i)));
+    }
+    long later = w.mkdir(Attr.ROOT, "later");
+    attr(w.ask(new Command.HardLink(file, later, "k")));
+    done(w.ask(new ObjectCommand.SetVersioning(later, true)));
+    refusedFor(ErrorReason.VERSIONED, w.ask(new Command.Truncate(file, 0, 0, 0)));
+  }
+
+  @Test
   void newFileIsLockedOnceAllHaveClosedIt() {
     start(FeatureLevel.LATEST);
     retainByDefault();

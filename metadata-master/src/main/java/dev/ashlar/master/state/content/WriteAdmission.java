@@ -25,7 +25,7 @@ import java.util.Map;
 /** Decides whether a file may get a writer. */
 public record WriteAdmission(Changes c) {
   /** The most hard links of a file that are searched for a name in a bucket. */
-  private static final int MAX_LINKS = 64;
+  private static final int MAX_LINKS = 4_096;
 
   public void requireFree(long inode) {
     ProtectionGuard.requireUnlocked(c, inode);
@@ -71,6 +71,12 @@ public record WriteAdmission(Changes c) {
       return;
     }
     admitWriter(file.attr(), file.parent(), file.name());
+    if (file.attr().links() > MAX_LINKS) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          Inodes.path(c, inode)
+              + ": has too many names to tell whether one is in a bucket with versioning: replace the file instead of writing it in place");
+    }
     if (file.attr().links() > 1) {
       Map<Long, Boolean> covered = new HashMap<>();
       for (byte[] link : c.keys(Table.LINKS.key(inode), MAX_LINKS)) {
