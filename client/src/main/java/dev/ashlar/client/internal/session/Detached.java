@@ -51,7 +51,7 @@ public final class Detached {
       return awaitInSteps(world, result, limit.toNanos(), progress);
     } catch (ExecutionException e) {
       AshlarException cause = Failures.asAshlar(e);
-      throw new AshlarException(cause.code(), cause.getMessage(), e);
+      throw new AshlarException(cause.code(), cause.getMessage(), cause);
     } catch (TimeoutException e) {
       throw new AshlarException(
           ErrorCode.TIMEOUT,
