@@ -6,7 +6,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>protocol</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>erasure</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>lmdb</artifactId></dependency>
-    <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-core</artifactId></dependency>
+    <dependency><groupId>tools.jackson.core</groupId><artifactId>jackson-core</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId><scope>test</scope></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>

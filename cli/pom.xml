@@ -6,7 +6,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>replication</artifactId></dependency>
-    <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-core</artifactId></dependency>
+    <dependency><groupId>tools.jackson.core</groupId><artifactId>jackson-core</artifactId></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
   </dependencies>

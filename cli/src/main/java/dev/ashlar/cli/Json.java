@@ -2,21 +2,10 @@ package dev.ashlar.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.PrettyPrinter;
-import com.fasterxml.jackson.core.StreamWriteFeature;
-import com.fasterxml.jackson.core.json.JsonWriteFeature;
-import com.fasterxml.jackson.core.util.DefaultIndenter;
-import com.fasterxml.jackson.core.util.DefaultPrettyPrinter;
-import com.fasterxml.jackson.core.util.Separators;
 import java.io.Closeable;
-import java.io.IOException;
-import java.io.OutputStream;
 import java.io.OutputStreamWriter;
 import java.io.PrintStream;
 import java.io.StringWriter;
-import java.io.UncheckedIOException;
 import java.io.Writer;
 import java.lang.reflect.Array;
 import java.lang.reflect.RecordComponent;
@@ -26,6 +15,15 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.ObjectWriteContext;
+import tools.jackson.core.PrettyPrinter;
+import tools.jackson.core.StreamWriteFeature;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.core.json.JsonWriteFeature;
+import tools.jackson.core.util.DefaultIndenter;
+import tools.jackson.core.util.DefaultPrettyPrinter;
+import tools.jackson.core.util.Separators;
 
 /**
  * Writes records, maps, iterables, arrays and scalars as JSON. It uses Jackson's streaming
@@ -39,7 +37,7 @@ public final class Json {
           .build();
   private static final Separators SEPARATORS =
       Separators.createDefaultInstance()
-          .withObjectFieldValueSpacing(Separators.Spacing.AFTER)
+          .withObjectNameValueSpacing(Separators.Spacing.AFTER)
           .withObjectEmptySeparator("")
           .withArrayEmptySeparator("");
 
@@ -65,9 +63,9 @@ public final class Json {
   }
 
   /** Prints {@link #pretty} and a line break, without holding the whole text in memory. */
-  public static void printPretty(Object value, PrintStream target) throws IOException {
-    try (JsonGenerator out = FACTORY.createGenerator(new EscapingWriter(target))) {
-      write(out.setPrettyPrinter(indented()), value);
+  public static void printPretty(Object value, PrintStream target) {
+    try (JsonGenerator out = generator(new EscapingWriter(target), indented())) {
+      write(out, value);
       out.writeRaw('\n');
     }
   }
@@ -105,21 +103,32 @@ public final class Json {
   public static final class ArrayWriter implements Closeable {
     private final JsonGenerator out;
 
-    public ArrayWriter(OutputStream target) throws IOException {
-      out = FACTORY.createGenerator(new OutputStreamWriter(target, UTF_8));
-      out.setPrettyPrinter(indented()).writeStartArray();
+    public ArrayWriter(PrintStream target) {
+      out = generator(new OutputStreamWriter(target, UTF_8), indented());
+      out.writeStartArray();
     }
 
-    public void add(Object element) throws IOException {
+    public void add(Object element) {
       out.writeRawValue(compact(element));
     }
 
     @Override
-    public void close() throws IOException {
+    public void close() {
       out.writeEndArray();
       out.writeRaw('\n');
       out.close();
     }
+  }
+
+  private static JsonGenerator generator(Writer target, @Nullable PrettyPrinter layout) {
+    return FACTORY.createGenerator(
+        new ObjectWriteContext.Base() {
+          @Override
+          public @Nullable PrettyPrinter getPrettyPrinter() {
+            return layout;
+          }
+        },
+        target);
   }
 
   private static PrettyPrinter indented() {
@@ -128,16 +137,14 @@ public final class Json {
   }
 
   private static PrettyPrinter inline() {
-    return new DefaultPrettyPrinter(SEPARATORS.withArrayValueSpacing(Separators.Spacing.AFTER))
-        .withArrayIndenter(DefaultPrettyPrinter.NopIndenter.instance);
+    return new DefaultPrettyPrinter(SEPARATORS.withArrayElementSpacing(Separators.Spacing.AFTER))
+        .withArrayIndenter(DefaultPrettyPrinter.NopIndenter.instance());
   }
 
   private static String render(@Nullable Object value, @Nullable PrettyPrinter layout) {
     StringWriter text = new StringWriter();
-    try (JsonGenerator out = FACTORY.createGenerator(text)) {
-      write(out.setPrettyPrinter(layout), value);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
+    try (JsonGenerator out = generator(text, layout)) {
+      write(out, value);
     }
     return escapeControls(text.toString());
   }
@@ -147,7 +154,7 @@ public final class Json {
     return json.lines().map(Terminal::harmless).collect(Collectors.joining("\n"));
   }
 
-  private static void write(JsonGenerator out, @Nullable Object value) throws IOException {
+  private static void write(JsonGenerator out, @Nullable Object value) {
     switch (value) {
       case null -> out.writeNull();
       case Number n when !Double.isFinite(n.doubleValue()) -> out.writeNull();
@@ -159,7 +166,7 @@ public final class Json {
       case Map<?, ?> map -> {
         out.writeStartObject();
         for (Map.Entry<?, ?> field : map.entrySet()) {
-          out.writeFieldName(String.valueOf(field.getKey()));
+          out.writeName(String.valueOf(field.getKey()));
           write(out, field.getValue());
         }
         out.writeEndObject();

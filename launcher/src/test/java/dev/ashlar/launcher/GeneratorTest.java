@@ -70,6 +70,15 @@ final class GeneratorTest {
   }
 
   @Test
+  void mountPointOfDirectoryIsProtectedUnlessUsersMountIt() throws Exception {
+    assumeTrue(Files.exists(Path.of("/lib/systemd/system-generators/systemd-fstab-generator")));
+    generate(
+        ":/ /srv/a ashlar _netdev,nofail 0 0\n:/ /srv/b ashlar _netdev,nofail,noauto,user 0 0\n");
+    assertTrue(Files.exists(normal.resolve("ashlar-mount-point@srv-a.service")));
+    assertFalse(Files.exists(normal.resolve("ashlar-mount-point@srv-b.service")));
+  }
+
+  @Test
   void onlyEmptyOrMissingMountPointsBecomeImmutable() throws Exception {
     Path empty = Files.createDirectory(dir.resolve("empty"));
     Path missing = dir.resolve("missing/mount point");

@@ -1,15 +1,15 @@
 package dev.ashlar.chunkserver.drive;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
-import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.json.JsonFactory;
 
 /**
  * Reads values from the JSON output of smartctl. An instance stands for one object of that
@@ -21,12 +21,12 @@ import java.util.stream.IntStream;
 record SmartDocument(Map<String, String> values, String base) {
   private static final Pattern LEADING_NUMBER = Pattern.compile("\\d{1,18}");
 
-  static SmartDocument parse(String json) throws IOException {
+  static SmartDocument parse(String json) {
     Map<String, String> values = new HashMap<>();
-    try (JsonParser in = new JsonFactory().createParser(json)) {
+    try (JsonParser in = new JsonFactory().createParser(ObjectReadContext.empty(), json)) {
       for (JsonToken token = in.nextToken(); token != null; token = in.nextToken()) {
         if (token.isScalarValue()) {
-          values.put(in.getParsingContext().pathAsPointer().toString(), in.getText());
+          values.put(in.streamReadContext().pathAsPointer().toString(), in.getString());
         }
       }
     }

@@ -1,13 +1,13 @@
 package dev.ashlar.chunkserver.drive;
 
 import dev.ashlar.protocol.internal.disk.Drive;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
 
 /**
  * What the JSON of smartctl says about an ATA, NVMe or SCSI drive.
@@ -69,7 +69,7 @@ record SmartReport(Drive.@Nullable Smart smart, String problem) {
     SmartDocument report;
     try {
       report = SmartDocument.parse(json);
-    } catch (IOException e) {
+    } catch (JacksonException e) {
       return new SmartReport(null, "the output of smartctl is incomplete, or no JSON");
     }
     return report.text("smart_status/passed").isEmpty()

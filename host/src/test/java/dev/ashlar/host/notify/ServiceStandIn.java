@@ -2,9 +2,6 @@ package dev.ashlar.host.notify;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
@@ -16,6 +13,10 @@ import java.util.Base64;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.regex.Pattern;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.json.JsonFactory;
 
 /**
  * A server on loopback that applies the rules of one chat or push service. It refuses a message
@@ -141,12 +142,12 @@ final class ServiceStandIn implements AutoCloseable {
   }
 
   /** Maps the JSON pointer of each value to its text. */
-  private static Map<String, String> fields(byte[] body) throws IOException {
+  private static Map<String, String> fields(byte[] body) {
     Map<String, String> fields = new HashMap<>();
-    try (JsonParser parser = new JsonFactory().createParser(body)) {
+    try (JsonParser parser = new JsonFactory().createParser(ObjectReadContext.empty(), body)) {
       for (JsonToken token; (token = parser.nextToken()) != null; ) {
         if (token.isScalarValue() || token.isStructStart()) {
-          fields.put(parser.getParsingContext().pathAsPointer().toString(), parser.getText());
+          fields.put(parser.streamReadContext().pathAsPointer().toString(), parser.getString());
         }
       }
     }

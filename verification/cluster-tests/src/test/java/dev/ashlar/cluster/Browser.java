@@ -2,9 +2,6 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
 import dev.ashlar.cli.Json;
 import dev.ashlar.testing.Ports;
 import dev.ashlar.torture.Await;
@@ -21,6 +18,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.json.JsonFactory;
 
 /** Headless Chromium, driven through the WebDriver protocol of the installed chromedriver. */
 final class Browser implements AutoCloseable {
@@ -178,10 +179,11 @@ final class Browser implements AutoCloseable {
                 .POST(HttpRequest.BodyPublishers.ofString(Json.compact(body)))
                 .build(),
             HttpResponse.BodyHandlers.ofString());
-    try (JsonParser json = new JsonFactory().createParser(response.body())) {
+    try (JsonParser json =
+        new JsonFactory().createParser(ObjectReadContext.empty(), response.body())) {
       while (response.statusCode() == 200 && json.nextToken() != null) {
-        if (json.hasToken(JsonToken.FIELD_NAME) && json.currentName().equals(field)) {
-          return json.nextTextValue();
+        if (json.hasToken(JsonToken.PROPERTY_NAME) && json.currentName().equals(field)) {
+          return json.nextStringValue();
         }
       }
     }

@@ -6,9 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
 import dev.ashlar.block.image.RawImages;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.Terminal;
@@ -72,6 +69,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.jr.ob.JSON;
 
 /** Over random damage, the list of fsck equals what reading everything finds. */
 @Tag("extended")
@@ -378,11 +376,7 @@ class ExactLossTest extends StoreFixture {
     Shell.Result result =
         run(Stream.concat(Stream.of("fsck", "--json"), Stream.of(options)).toArray(String[]::new));
     assertTrue(result.out().startsWith("{"), result.err());
-    Map<?, ?> report;
-    try (JsonParser json = new JsonFactory().createParser(result.out())) {
-      json.nextToken();
-      report = (Map<?, ?>) parse(json);
-    }
+    Map<?, ?> report = JSON.std.mapFrom(result.out());
     Losses listed = new Losses();
     for (Map<?, ?> file : objects(report.get("damaged"))) {
       // The test knows the shared files of the store by the names of the origin.
@@ -433,32 +427,15 @@ class ExactLossTest extends StoreFixture {
 
   private static List<Range> ranges(Map<?, ?> entry) {
     return objects(entry.get("lost")).stream()
-        .map(
-            r -> new Range((Long) r.get("offset"), (Long) r.get("offset") + (Long) r.get("length")))
+        .map(r ->
+            new Range(
+                ((Number) r.get("offset")).longValue(),
+                ((Number) r.get("offset")).longValue() + ((Number) r.get("length")).longValue()))
         .toList();
   }
 
   private static List<Map<?, ?>> objects(Object array) {
     return ((List<?>) array).stream().<Map<?, ?>>map(element -> (Map<?, ?>) element).toList();
-  }
-
-  private static Object parse(JsonParser json) throws IOException {
-    if (json.hasToken(JsonToken.START_OBJECT)) {
-      Map<String, Object> fields = new HashMap<>();
-      for (String name = json.nextFieldName(); name != null; name = json.nextFieldName()) {
-        json.nextToken();
-        fields.put(name, parse(json));
-      }
-      return fields;
-    }
-    if (json.hasToken(JsonToken.START_ARRAY)) {
-      List<Object> elements = new ArrayList<>();
-      while (json.nextToken() != JsonToken.END_ARRAY) {
-        elements.add(parse(json));
-      }
-      return elements;
-    }
-    return json.hasToken(JsonToken.VALUE_NUMBER_INT) ? json.getLongValue() : json.getText();
   }
 
   private void checkText(Losses found) {

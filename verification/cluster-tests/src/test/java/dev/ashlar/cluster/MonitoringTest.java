@@ -6,8 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
 import dev.ashlar.cli.Json;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
@@ -50,6 +48,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.json.JsonFactory;
 
 /** Metrics, probes and the console of real processes. */
 @Tag("extended")
@@ -169,7 +170,9 @@ class MonitoringTest {
   void dashboardQueriesAreValid() throws IOException {
     List<Map<String, String>> rules = new ArrayList<>();
     try (JsonParser json =
-        new JsonFactory().createParser(DEPLOY.resolve("grafana/ashlar.json").toFile())) {
+        new JsonFactory()
+            .createParser(
+                ObjectReadContext.empty(), DEPLOY.resolve("grafana/ashlar.json").toFile())) {
       while (json.nextToken() != null) {
         if ("expr".equals(json.currentName())) {
           rules.add(
@@ -177,7 +180,7 @@ class MonitoringTest {
                   "record",
                   "panel" + rules.size(),
                   "expr",
-                  json.nextTextValue().replace("$__rate_interval", "1m")));
+                  json.nextStringValue().replace("$__rate_interval", "1m")));
         }
       }
     }
