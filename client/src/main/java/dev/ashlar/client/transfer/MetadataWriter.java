@@ -40,10 +40,10 @@ final class MetadataWriter {
   record Before(boolean mayHaveXattrs, Calls.Call<@Nullable Attr, AshlarException> predecessor) {}
 
   private final AshlarFileSystem fs;
-  private final TreeEditor.Mode mode;
+  private final TransferMode mode;
   private final AtomicLong keptPrivate = new AtomicLong();
 
-  MetadataWriter(AshlarFileSystem fs, TreeEditor.Mode mode) {
+  MetadataWriter(AshlarFileSystem fs, TransferMode mode) {
     this.fs = fs;
     this.mode = mode;
   }
@@ -97,7 +97,7 @@ final class MetadataWriter {
     boolean changed =
         setXattrs(
             attr,
-            mode == TreeEditor.Mode.RESTORE
+            mode == TransferMode.RESTORE
                 ? withPresentSettings(attr, wanted.xattrs(), before)
                 : wanted.xattrs(),
             before.mayHaveXattrs ? fs.listxattrs(attr.inode()) : List.of());

@@ -21,7 +21,7 @@ public final class SnapshotClone {
     try (var _ = fs.snapshots().pin(source);
         TreeLock lock = new TreeLock(fs, directory);
         TreeEditor editor =
-            new TreeEditor(fs, lock.posix(), world, empty.root(), empty, TreeEditor.Mode.REVERT);
+            new TreeEditor(fs, lock.posix(), world, empty.root(), empty, TransferMode.REVERT);
         TreeSender sender = new TreeSender(fs, world, editor, editor)) {
       sender.sendTree(0, source.root());
     }

@@ -35,22 +35,6 @@ import org.jspecify.annotations.Nullable;
  * record can reach outside of the directory. For one thread.
  */
 public final class TreeEditor implements ChangeSink, AutoCloseable {
-  /** The kinds of transfer. */
-  public enum Mode {
-    /** Deletes nothing before the end, so that it can be undone exactly. */
-    RECEIVE,
-    /** Repeats a {@link #RECEIVE}, and skips what that has done. */
-    RESUME,
-    /** Deletes files at once, because their snapshot keeps them. Policies are restored too. */
-    REVERT,
-    /** Like {@link #REVERT}, but buckets keep their settings and their old versions. */
-    RESTORE;
-
-    boolean isLocal() {
-      return this == REVERT || this == RESTORE;
-    }
-  }
-
   /**
    * A directory that gets entries.
    *
@@ -83,7 +67,7 @@ public final class TreeEditor implements ChangeSink, AutoCloseable {
   private final long root;
   private final BasePaths base;
   private final NameLookups liveNames;
-  private final Mode mode;
+  private final TransferMode mode;
   private final OrderedTasks tasks;
   private final Trash trash;
   private final MetadataWriter attributes;
@@ -110,7 +94,7 @@ public final class TreeEditor implements ChangeSink, AutoCloseable {
       World world,
       long frozen,
       TreeReply.Snapshot snapshot,
-      Mode mode)
+      TransferMode mode)
       throws AshlarException {
     this.fs = fs;
     this.posix = posix;
@@ -123,11 +107,11 @@ public final class TreeEditor implements ChangeSink, AutoCloseable {
     trash = new Trash(fs, root, snapshot);
     attributes = new MetadataWriter(fs, mode);
     slot = SnapshotIds.slot(frozen);
-    boolean keepsHistory = mode == Mode.RESTORE;
+    boolean keepsHistory = mode == TransferMode.RESTORE;
     versions =
         new VersionEditor(
             fs, root, keepsHistory ? new BucketPaths(fs, frozen) : null, !mode.isLocal());
-    moves = new MoveRules(fs, frozen, base, versions, mode == Mode.RESUME);
+    moves = new MoveRules(fs, frozen, base, versions, mode == TransferMode.RESUME);
     volumes = new VolumeGuard(fs);
     pin = fs.snapshots().pin(snapshot);
   }
@@ -346,7 +330,7 @@ public final class TreeEditor implements ChangeSink, AutoCloseable {
   private @Nullable Attr leftover(String name) throws AshlarException {
     FileNames.check(name);
     versions.makeWay(current().inode, name);
-    return mode == Mode.RESUME || versions.leavesEntries()
+    return mode == TransferMode.RESUME || versions.leavesEntries()
         ? NameLookups.find(fs, current().inode, name)
         : null;
   }

@@ -195,7 +195,7 @@ public final class TreeRestore {
                   + " is a safety snapshot: it expires in a week, or sooner if space is short. Copy from it whatever you still need");
         }
         try {
-          restorePart(safety, path, skipped, TreeEditor.Mode.RESTORE, notices);
+          restorePart(safety, path, skipped, TransferMode.RESTORE, notices);
           overdraft.requireFit();
         } catch (AshlarException e) {
           if (DirectoryQuotas.isExceeded(e) && overdraft.isOpen()) {
@@ -223,7 +223,7 @@ public final class TreeRestore {
       Snapshot safety,
       List<String> path,
       Predicate<String> skipped,
-      TreeEditor.Mode mode,
+      TransferMode mode,
       Consumer<String> notices)
       throws IOException {
     Part part;
@@ -253,7 +253,7 @@ public final class TreeRestore {
     List<MasterReply.Entry> before = follow(fs, snapshot.root(), path);
     boolean leadsOn = before.isEmpty() || before.getLast().attr().isDirectory();
     if (before.size() == path.size() || !leadsOn) {
-      restorePart(failed, path.subList(0, before.size()), skipped, TreeEditor.Mode.REVERT, _ -> {});
+      restorePart(failed, path.subList(0, before.size()), skipped, TransferMode.REVERT, _ -> {});
     } else { // the restore has created the next name
       long parent = before.isEmpty() ? snapshot.root() : before.getLast().attr().inode();
       String created = path.get(before.size());
@@ -354,7 +354,7 @@ public final class TreeRestore {
   /** Restores everything, including volumes, which must be detached. */
   public void restoreAll(Snapshot safety) throws IOException {
     try (Overdraft _ = Overdraft.forRestore(fs, snapshot.directory())) {
-      restorePart(safety, List.of(), _ -> false, TreeEditor.Mode.REVERT, _ -> {});
+      restorePart(safety, List.of(), _ -> false, TransferMode.REVERT, _ -> {});
     }
   }
 

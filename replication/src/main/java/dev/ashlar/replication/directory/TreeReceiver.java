@@ -7,6 +7,7 @@ import dev.ashlar.client.transfer.Change;
 import dev.ashlar.client.transfer.Overdraft;
 import dev.ashlar.client.transfer.Replica;
 import dev.ashlar.client.transfer.SideRoles;
+import dev.ashlar.client.transfer.TransferMode;
 import dev.ashlar.client.transfer.TreeEditor;
 import dev.ashlar.client.transfer.TreeRestore;
 import dev.ashlar.client.tree.NewDirectories;
@@ -237,7 +238,7 @@ public final class TreeReceiver implements Replica.Receiver {
             world,
             frozen.root(),
             frozen,
-            resumes ? TreeEditor.Mode.RESUME : TreeEditor.Mode.RECEIVE);
+            resumes ? TransferMode.RESUME : TransferMode.RECEIVE);
   }
 
   /** Whether the directory has changed since the base. Fails unless that may be undone. */
