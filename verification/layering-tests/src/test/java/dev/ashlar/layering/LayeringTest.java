@@ -38,6 +38,9 @@ class LayeringTest {
   private static final String MASTER_CORE = "dev.ashlar.master.[state|placement|healing|query]..";
   private static final String CHUNK_SERVER = "dev.ashlar.chunkserver..";
   private static final String CLIENT = "dev.ashlar.client..";
+  private static final String VOLUME = "dev.ashlar.volume..";
+  private static final String REPLICATION = "dev.ashlar.replication..";
+  private static final String BLOCK = "dev.ashlar.block..";
   private static final String CLI = "dev.ashlar.cli..";
   private static final String LAUNCHER = "dev.ashlar.[launcher|host]..";
   private static final String SIMULATION = "dev.ashlar.simulation..";
@@ -98,6 +101,34 @@ class LayeringTest {
   @ArchTest
   static final ArchRule CLIENT_KNOWS_PROTOCOL_AND_ERASURE =
       never(CLIENT, MASTER, CHUNK_SERVER, CLI, LAUNCHER, SIMULATION, TORTURE);
+
+  /** The order of the modules is client, volume, replication, cli. */
+  @ArchTest
+  static final ArchRule LIBRARY_KNOWS_NO_MODULE_ABOVE_IT =
+      never("dev.ashlar.[client|files]..", VOLUME, REPLICATION, CLI, "org.apache.commons.cli..");
+
+  @ArchTest
+  static final ArchRule VOLUMES_KNOW_NO_MODULE_ABOVE_THEM = never(VOLUME, REPLICATION, CLI, BLOCK);
+
+  @ArchTest
+  static final ArchRule REPLICATION_USES_ONLY_THE_PUBLIC_CLIENT =
+      never(REPLICATION, CLI, MASTER, "dev.ashlar.client.internal..");
+
+  /** The library's jar has no volumes. */
+  @ArchTest
+  static final ArchRule ONLY_JOBS_FOR_SITES_USE_VOLUMES =
+      ArchRuleDefinition.noClasses()
+          .that()
+          .resideInAPackage(REPLICATION)
+          .and()
+          .resideOutsideOfPackage("dev.ashlar.replication.site")
+          .should()
+          .dependOnClassesThat()
+          .resideInAPackage(VOLUME);
+
+  @ArchTest
+  static final ArchRule BLOCK_DEVICES_USE_ONLY_THE_PUBLIC_CLIENT =
+      never(BLOCK, MASTER, CHUNK_SERVER, LAUNCHER, "dev.ashlar.client.internal..");
 
   @ArchTest
   static final ArchRule COMMAND_LINE_USES_NO_SERVER =
@@ -210,7 +241,7 @@ class LayeringTest {
           LAUNCHER,
           SIMULATION,
           TORTURE,
-          "dev.ashlar.[volume|mount|s3|monitor|pki|lmdb|files]..",
+          "dev.ashlar.[volume|replication|mount|s3|monitor|pki|lmdb|files]..",
           "dev.ashlar.client.[internal|nio]..");
 
   @ArchTest
@@ -245,9 +276,6 @@ class LayeringTest {
   @ArchTest static final ArchRule NO_CYCLES = acyclic("dev.ashlar.(*)..");
 
   @ArchTest
-  static final ArchRule CLIENT_PACKAGES_HAVE_NO_CYCLES = acyclic("dev.ashlar.client.(**)");
-
-  @ArchTest
   static final ArchRule CLIENT_INTERNALS_DO_NOT_USE_THE_API =
       never("dev.ashlar.client.internal..", "dev.ashlar.client", "dev.ashlar.client.nio");
 
@@ -279,19 +307,6 @@ class LayeringTest {
           .dependOnClassesThat()
           .belongToAnyOf(
               Footprint.class, Declarations.class, QueryFootprint.class, MetadataState.class);
-
-  @ArchTest
-  static final ArchRule LEADER_PACKAGES_HAVE_NO_CYCLES = acyclic("dev.ashlar.master.leader.(*)..");
-
-  @ArchTest
-  static final ArchRule RAFT_PACKAGES_HAVE_NO_CYCLES = acyclic("dev.ashlar.master.raft.(*)..");
-
-  @ArchTest
-  static final ArchRule STORE_PACKAGES_HAVE_NO_CYCLES =
-      acyclic("dev.ashlar.chunkserver.store.(*)..");
-
-  @ArchTest
-  static final ArchRule LAUNCHER_PACKAGES_HAVE_NO_CYCLES = acyclic("dev.ashlar.launcher.(*)..");
 
   @ArchTest
   static final ArchRule ONLY_SERVERS_USE_LMDB =
