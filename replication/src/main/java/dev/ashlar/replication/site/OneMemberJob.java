@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.replication.job.JobEnd;
 import dev.ashlar.replication.job.JobSettings;
+import dev.ashlar.replication.job.Promotion;
 import dev.ashlar.replication.job.ReplicationJob;
 import java.io.IOException;
 import java.util.Optional;
@@ -66,6 +67,8 @@ public final class OneMemberJob {
    * @param keep the number of rounds that stay on the copy; null for all
    */
   public void end(@Nullable Integer keep) throws IOException {
+    Promotion.requireNoMember(member.from());
+    Promotion.requireNoMember(member.to());
     JobEnd.end(member.from(), member.to(), keep, listener::notice);
   }
 }

@@ -74,6 +74,8 @@ class SiteMishapTest extends SiteJobs {
             .getMessage()
             .contains(remedy));
     assertTrue(second.refused("replicate " + files + " --end").contains(remedy));
+    assertTrue(
+        first.refused("replicate " + files + " --end" + second.trustedTarget()).contains(remedy));
     Path tenant =
         second.cluster.issueDirectory(
             PeerIdentity.of("tenant", IdentityRole.CLIENT).withVolume(disk));
