@@ -5,6 +5,8 @@ package dev.ashlar.erasure;
  * tens of milliseconds, so {@link TieredKernel} uses them until a vector kernel is ready.
  */
 final class ArrayKernel implements Kernel {
+  static final Kernel INSTANCE = new ArrayKernel();
+
   @Override
   public String name() {
     return "scalar";

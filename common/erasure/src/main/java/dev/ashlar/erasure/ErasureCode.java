@@ -266,7 +266,7 @@ public final class ErasureCode {
     ShardCheck.length(length);
     ShardCheck.count("data shards", data, dataShards(), name);
     ShardCheck.count("parity shards", parity, parityShards(), name);
-    return new ParityCheck(this, data, parity).firstBad(length);
+    return new ParityCheck(this::encode, data, parity).firstBad(length);
   }
 
   private static BitSet notNull(@Nullable MemorySegment[] shards, int firstIndex) {

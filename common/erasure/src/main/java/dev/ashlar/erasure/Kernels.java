@@ -23,13 +23,7 @@ final class Kernels {
    */
   static final String PROPERTY = "ashlar.erasure.kernel";
 
-  private static final Kernel SCALAR = new ArrayKernel();
-
   private Kernels() {}
-
-  static Kernel scalar() {
-    return SCALAR;
-  }
 
   /**
    * The kernel that codes use.
@@ -43,10 +37,10 @@ final class Kernels {
 
   /** The kernel called {@code name}, used at once. */
   static Kernel forced(String name) {
-    if (name.equals(SCALAR.name())) {
-      return SCALAR;
+    if (name.equals(ArrayKernel.INSTANCE.name())) {
+      return ArrayKernel.INSTANCE;
     }
-    List<String> names = new ArrayList<>(List.of("auto", SCALAR.name()));
+    List<String> names = new ArrayList<>(List.of("auto", ArrayKernel.INSTANCE.name()));
     for (Kernel kernel : vectorKernels()) {
       if (kernel.name().equalsIgnoreCase(name)) {
         return kernel;
@@ -123,7 +117,7 @@ final class Kernels {
 
     private static Kernel choose() {
       if (!VectorModule.isPermitted()) {
-        return SCALAR;
+        return ArrayKernel.INSTANCE;
       }
       // A product that finds the queue full stays on the array kernel.
       Executor background =

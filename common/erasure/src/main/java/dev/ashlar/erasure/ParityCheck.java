@@ -11,10 +11,14 @@ import org.jspecify.annotations.Nullable;
  * @param data k shards, {@code null} for zeros
  * @param parity m shards, {@code null} for one that is not compared
  */
-record ParityCheck(
-    ErasureCode code, @Nullable MemorySegment[] data, @Nullable MemorySegment[] parity) {
+record ParityCheck(Encoder code, @Nullable MemorySegment[] data, @Nullable MemorySegment[] parity) {
   /** Bytes of each shard compared at a time: all parity of a usual code fits the L1 or L2 cache. */
   private static final int BLOCK_BYTES = 16 << 10;
+
+  /** See {@link ErasureCode#encode}. */
+  interface Encoder {
+    void encode(@Nullable MemorySegment[] data, @Nullable MemorySegment[] parity, long length);
+  }
 
   /** See {@link ErasureCode#firstBadParity}. */
   int firstBad(long length) {

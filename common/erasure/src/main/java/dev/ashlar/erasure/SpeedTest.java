@@ -30,7 +30,7 @@ final class SpeedTest {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment[] sources = segments(arena, product.sources());
       MemorySegment[] targets = segments(arena, product.targets());
-      Transform reference = Kernels.scalar().compile(product);
+      Transform reference = ArrayKernel.INSTANCE.compile(product);
       // The reference may be uncompiled too, so also require under 1 ns per byte product.
       long boxedNanos = (long) BYTES * product.sources() * product.targets() / 2;
       long start = System.nanoTime();

@@ -40,7 +40,7 @@ record TieredKernel(Kernel vector, Executor background, BiPredicate<Product, Tra
 
     TieredTransform(Product product) {
       this.product = product;
-      this.initial = Kernels.scalar().compile(product);
+      this.initial = ArrayKernel.INSTANCE.compile(product);
       this.current = initial;
     }
 

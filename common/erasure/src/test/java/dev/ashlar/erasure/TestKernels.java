@@ -9,7 +9,7 @@ final class TestKernels {
 
   static List<Kernel> all() {
     List<Kernel> all = new ArrayList<>();
-    all.add(Kernels.scalar());
+    all.add(ArrayKernel.INSTANCE);
     all.addAll(Kernels.vectorKernels());
     if (!(all.getLast() instanceof SixBitKernel)) {
       all.add(new SixBitKernel()); // the Vector API emulates 512 bits

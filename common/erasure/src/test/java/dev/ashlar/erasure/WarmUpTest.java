@@ -102,7 +102,7 @@ class WarmUpTest {
 
   @Test
   void aTransformThatStaysSlowIsRejected() {
-    Transform correct = Kernels.scalar().compile(PRODUCT);
+    Transform correct = ArrayKernel.INSTANCE.compile(PRODUCT);
     Transform slow =
         (sources, targets, length) -> {
           for (int i = 0; i < length / 16; i++) {
@@ -145,7 +145,7 @@ class WarmUpTest {
               Plan.solve(
                   generator,
                   new Pattern(new BitSet(), new BitSet(), new BitSet(), false),
-                  Kernels.scalar()));
+                  ArrayKernel.INSTANCE));
     }
     assertEquals(PlanCache.CAPACITY, cache.all().size());
   }

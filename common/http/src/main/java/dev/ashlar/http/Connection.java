@@ -27,12 +27,12 @@ final class Connection extends ChannelInboundHandlerAdapter {
 
   private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
   private static final int MAX_PIPELINED = 32;
+  static final int DEFAULT_READ_AHEAD = 64 << 10;
 
   /** The minimum size charged for a queued message, since each keeps a whole buffer alive. */
   private static final int MIN_WEIGHT = 2 << 10;
 
   private final Channel channel;
-  private final Duration idle;
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition changed = lock.newCondition();
   private final Deque<HttpObject> inbox = new ArrayDeque<>();
@@ -40,34 +40,19 @@ final class Connection extends ChannelInboundHandlerAdapter {
   private int queuedRequests;
   private boolean closed;
   private volatile boolean stopping;
-  private volatile int readAhead = Exchange.DEFAULT_READ_AHEAD;
+  private volatile int readAhead = DEFAULT_READ_AHEAD;
 
-  Connection(Channel channel, Duration idle) {
+  Connection(Channel channel) {
     this.channel = channel;
-    this.idle = idle;
   }
 
-  void serve(HttpServer.Handler handler, Duration firstRequest) {
-    try {
-      for (HttpObject message = take(firstRequest, true);
-          message instanceof HttpRequest request;
-          message = take(idle, true)) {
-        try (Exchange exchange = new Exchange(this, channel, request, idle)) {
-          handler.handle(exchange);
-          if (!exchange.finish()) {
-            return;
-          }
-        }
-      }
-    } catch (IOException e) {
-      LOG.debug("The connection from {} ends: {}", channel.remoteAddress(), e.getMessage());
-    } finally {
-      update(() -> {
-        closed = true;
-        inbox.forEach(ReferenceCountUtil::release);
-        inbox.clear();
-      });
-    }
+  /** Drops the queued messages, and all later ones. */
+  void discardInput() {
+    update(() -> {
+      closed = true;
+      inbox.forEach(ReferenceCountUtil::release);
+      inbox.clear();
+    });
   }
 
   /** Ends the connection after the present request. */

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 
 /** One request and its response. Used only by the thread of its connection. */
 public final class Exchange implements Body, AutoCloseable {
-  public static final int DEFAULT_READ_AHEAD = 64 << 10;
+  public static final int DEFAULT_READ_AHEAD = Connection.DEFAULT_READ_AHEAD;
 
   /** How long an unwanted body is discarded, because many clients read nothing while they send. */
   private static final Duration LINGER = Duration.ofSeconds(10);

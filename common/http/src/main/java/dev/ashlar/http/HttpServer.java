@@ -12,6 +12,8 @@ import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.handler.codec.http.HttpDecoderConfig;
+import io.netty.handler.codec.http.HttpObject;
+import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpRequestDecoder;
 import io.netty.handler.codec.http.HttpResponseEncoder;
 import io.netty.handler.ssl.SslHandler;
@@ -25,9 +27,12 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Accepts connections, and serves each on a virtual thread. */
 public final class HttpServer implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(HttpServer.class);
   private static final int MAX_LINE_BYTES = 16 << 10;
   private static final int MAX_HEADER_BYTES = 32 << 10;
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
@@ -120,7 +125,7 @@ public final class HttpServer implements AutoCloseable {
             .setMaxInitialLineLength(MAX_LINE_BYTES)
             .setMaxHeaderSize(MAX_HEADER_BYTES)
             .setMaxChunkSize(Integer.MAX_VALUE);
-    Connection connection = new Connection(channel, limits.idle);
+    Connection connection = new Connection(channel);
     channel
         .pipeline()
         .addLast(new HttpRequestDecoder(sizes), new HttpResponseEncoder(), connection);
@@ -129,7 +134,7 @@ public final class HttpServer implements AutoCloseable {
             .name("http-connection")
             .unstarted(() -> {
               try {
-                connection.serve(handler, limits.firstRequest);
+                serve(connection, channel);
               } finally {
                 connections.remove(connection);
                 places.release(); // first, so that a client that sees the end can connect again
@@ -138,6 +143,26 @@ public final class HttpServer implements AutoCloseable {
             });
     connections.put(connection, thread);
     thread.start();
+  }
+
+  /** Answers the requests of a connection in order, until it ends. */
+  private void serve(Connection connection, Channel channel) {
+    try {
+      for (HttpObject message = connection.take(limits.firstRequest, true);
+          message instanceof HttpRequest request;
+          message = connection.take(limits.idle, true)) {
+        try (Exchange exchange = new Exchange(connection, channel, request, limits.idle)) {
+          handler.handle(exchange);
+          if (!exchange.finish()) {
+            return;
+          }
+        }
+      }
+    } catch (IOException e) {
+      LOG.debug("The connection from {} ends: {}", channel.remoteAddress(), e.getMessage());
+    } finally {
+      connection.discardInput();
+    }
   }
 
   /** Stops the server, giving the requests in progress a few seconds to finish. */
