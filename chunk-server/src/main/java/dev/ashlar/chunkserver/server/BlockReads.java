@@ -159,7 +159,9 @@ final class BlockReads {
     }
     BlockStore store = disks.serving(r.disk());
     try (BlockBytes bytes = store.locate(r.block(), r.offset(), r.length())) {
-      if (store.unreadable().wouldFail(r.block(), bytes.offset(), bytes.end(), isBackground(r))) {
+      if (store
+          .unreadable()
+          .wouldFail(r.block(), bytes.offset(), bytes.end(), ClientLoad.isBackground(r))) {
         throw new AshlarException(
             ErrorCode.CORRUPT, cannotRead(r.disk(), r.block()) + "it has a bad sector");
       }
@@ -228,7 +230,7 @@ final class BlockReads {
     recordLoad(r);
     refuseBadSector(r);
     if (!isJournalRecord(r)
-        && (isBackground(r) || hasBadSector(r) || directReads.isFirstLargeRead(r))
+        && (ClientLoad.isBackground(r) || hasBadSector(r) || directReads.isFirstLargeRead(r))
         && DirectReads.reply(request, r, disks.serving(r.disk()))) {
       return;
     }
@@ -355,16 +357,8 @@ final class BlockReads {
         || text.contains("Connection reset");
   }
 
-  /**
-   * A token for all chunks marks another server's rebuild or scrub, which does not count as client
-   * load.
-   */
-  static boolean isBackground(ChunkRequest.ReadBlock read) {
-    return read.token().chunk() == BlockToken.ANY_CHUNK;
-  }
-
   private void recordLoad(ChunkRequest.ReadBlock read) {
-    if (!isBackground(read)) {
+    if (!ClientLoad.isBackground(read)) {
       load.recordRequest(read.length());
     }
   }

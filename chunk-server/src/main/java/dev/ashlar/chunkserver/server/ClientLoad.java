@@ -1,5 +1,7 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.message.ChunkRequest;
 import java.util.function.LongSupplier;
 
 /** Tracks recent client traffic, so that background work can yield to it. Thread-safe. */
@@ -87,5 +89,13 @@ final class ClientLoad {
   /** Whether clients spend much time waiting for slow disks. */
   synchronized boolean waitsForDisks() {
     return clockNs.getAsLong() - waitingUntilNs < 0;
+  }
+
+  /**
+   * A token for all chunks marks another server's rebuild or scrub, which does not count as client
+   * load.
+   */
+  static boolean isBackground(ChunkRequest.ReadBlock read) {
+    return read.token().chunk() == BlockToken.ANY_CHUNK;
   }
 }

@@ -95,7 +95,7 @@ final class RequestRunner {
         };
     boolean queued =
         switch (request.message()) {
-          case ChunkRequest.ReadBlock read when BlockReads.isBackground(read) ->
+          case ChunkRequest.ReadBlock read when ClientLoad.isBackground(read) ->
               backgroundReads.offer(disk, task);
           case ChunkRequest.ReadBlock _, ChunkRequest.ReadBlocks _ -> offerClientRead(disk, task);
           case ChunkRequest.FoldJournal _ -> folds.offer(disk, task);

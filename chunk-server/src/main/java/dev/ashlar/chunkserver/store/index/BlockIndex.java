@@ -12,17 +12,15 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The index of a disk's sealed blocks and chunk fences, stored in an {@link OrderedStore}. Every
- * value ends with the CRC32C of key and value, so that a row cannot be mistaken for another
- * block's. A mismatch throws an IndexException, which at startup causes the index to be rebuilt
- * from the log. Read methods take the view to use, committed or pending.
+ * The index of a disk's sealed blocks and chunk fences, stored in an {@link OrderedStore} as {@link
+ * IndexKeys} and {@link IndexValues}. A damaged value throws an IndexException, which at startup
+ * causes the index to be rebuilt from the log. Read methods take the view to use, committed or
+ * pending.
  */
 public final class BlockIndex {
-  static final char POSITION = 'p';
   private static final char DAMAGE = 'd';
   private static final char DROPPED_TAIL = 'e';
 
@@ -32,11 +30,6 @@ public final class BlockIndex {
    * own.
    */
   private static final int HEAD_FROM_BYTES = 1 << 20;
-
-  @FunctionalInterface
-  public interface RowVisitor {
-    boolean visit(BlockRow row) throws IOException;
-  }
 
   private final CheckpointedStore store;
 
@@ -68,7 +61,7 @@ public final class BlockIndex {
         fences,
         fences,
         (key, value) -> {
-          verifyChecksum(key, value);
+          IndexValues.verifyChecksum(key, value);
           long chunk = IndexKeys.longAfterTable(key);
           correction.addUnusedFence(chunk, hasRow(view, chunk, 0) ? 0 : 1);
           return true;
@@ -139,7 +132,8 @@ public final class BlockIndex {
   /** Visits all committed rows, in any order. Only during recovery. */
   public void allRows(RowVisitor visitor) throws IOException {
     store.scanUnordered((key, value) ->
-        key[0] != IndexKeys.BLOCK || visitor.visit(decode(IndexKeys.blockOf(key), key, value)));
+        key[0] != IndexKeys.BLOCK
+            || visitor.visit(IndexValues.decode(IndexKeys.blockOf(key), key, value)));
   }
 
   /** A block as reports list it, null if it has no row. */
@@ -150,12 +144,12 @@ public final class BlockIndex {
       BlockRow row = row(view, block);
       return row == null ? null : row.entry();
     }
-    ByteBuffer in = checked(key, value);
+    ByteBuffer in = IndexValues.checked(key, value);
     return new BlockEntry(block, in.getLong(), in.getInt(), in.getInt(), in.getLong(), true);
   }
 
   private static byte[] head(BlockRow row) {
-    return withCrc(
+    return IndexValues.withCrc(
         IndexKeys.head(row.key()),
         ByteBuffer.allocate(24)
             .putLong(row.group())
@@ -174,37 +168,28 @@ public final class BlockIndex {
 
   public @Nullable BlockRow row(OrderedStore.View view, BlockKey key) throws IOException {
     byte[] value = view.get(IndexKeys.block(key));
-    return value == null ? null : decode(key, IndexKeys.block(key), value);
+    return value == null ? null : IndexValues.decode(key, IndexKeys.block(key), value);
   }
 
   /** Visits the rows in key order, starting at {@code from} inclusive. */
   public void rows(OrderedStore.View view, @Nullable BlockKey from, RowVisitor visitor)
       throws IOException {
     byte[] start = from == null ? IndexKeys.table(IndexKeys.BLOCK) : IndexKeys.block(from);
-    rows(view, start, 1, visitor);
-  }
-
-  /** Visits the rows from a key on, as long as their keys share its first {@code prefixBytes}. */
-  static void rows(OrderedStore.View view, byte[] from, int prefixBytes, RowVisitor visitor)
-      throws IOException {
-    view.scan(
-        from,
-        Arrays.copyOf(from, prefixBytes),
-        (key, value) -> visitor.visit(decode(IndexKeys.blockOf(key), key, value)));
+    IndexValues.rows(view, start, 1, visitor);
   }
 
   /** All versions of one block, oldest first. */
   public List<BlockRow> versions(OrderedStore.View view, long chunk, int index) throws IOException {
     List<BlockRow> found = new ArrayList<>();
     byte[] first = IndexKeys.block(new BlockKey(chunk, Long.MIN_VALUE, index));
-    rows(view, first, IndexKeys.BLOCK_PREFIX_BYTES, found::add);
+    IndexValues.rows(view, first, IndexKeys.BLOCK_PREFIX_BYTES, found::add);
     return found;
   }
 
   /** Whether a chunk has a row of this epoch or a higher one. */
   public boolean hasRow(OrderedStore.View view, long chunk, long minEpoch) throws IOException {
     boolean[] found = {false};
-    rows(
+    IndexValues.rows(
         view,
         IndexKeys.block(new BlockKey(chunk, Long.MIN_VALUE, 0)),
         IndexKeys.CHUNK_PREFIX_BYTES,
@@ -243,7 +228,7 @@ public final class BlockIndex {
             .putInt(row.sealTo());
     row.encodeBody(value);
     byte[] key = IndexKeys.block(row.key());
-    store.put(key, withCrc(key, value));
+    store.put(key, IndexValues.withCrc(key, value));
     store.put(IndexKeys.grouped(row.group(), row.key()), new byte[0]);
     byte[] head = IndexKeys.head(row.key());
     if (row.length() >= HEAD_FROM_BYTES) {
@@ -264,12 +249,12 @@ public final class BlockIndex {
   /** Highest lease epoch that wrote to a chunk, 0 if unknown. */
   public long fence(OrderedStore.View view, long chunk) throws IOException {
     byte[] key = IndexKeys.fence(chunk);
-    return number(key, view.get(key), 0);
+    return IndexValues.number(key, view.get(key), 0);
   }
 
   public void fence(long chunk, long epoch) throws IOException {
     byte[] key = IndexKeys.fence(chunk);
-    store.put(key, number(key, epoch));
+    store.put(key, IndexValues.number(key, epoch));
   }
 
   public void dropFence(long chunk) throws IOException {
@@ -281,35 +266,35 @@ public final class BlockIndex {
    * the index was never completed.
    */
   public long position(OrderedStore.View view) throws IOException {
-    byte[] key = IndexKeys.meta(POSITION);
-    return number(key, view.get(key), -1);
+    byte[] key = IndexKeys.meta(IndexKeys.POSITION);
+    return IndexValues.number(key, view.get(key), -1);
   }
 
   public void position(long address) throws IOException {
-    byte[] key = IndexKeys.meta(POSITION);
-    store.put(key, number(key, address));
+    byte[] key = IndexKeys.meta(IndexKeys.POSITION);
+    store.put(key, IndexValues.number(key, address));
   }
 
   /** The end of the last synced range of the log that recovery found damaged, or 0. */
   public long damagedUpTo(OrderedStore.View view) throws IOException {
     byte[] key = IndexKeys.meta(DAMAGE);
-    return number(key, view.get(key), 0);
+    return IndexValues.number(key, view.get(key), 0);
   }
 
   public void damagedUpTo(long address) throws IOException {
     byte[] key = IndexKeys.meta(DAMAGE);
-    store.put(key, number(key, address));
+    store.put(key, IndexValues.number(key, address));
   }
 
   /** The highest chunk id on the disk when recovery last dropped invalid records; -1 if never. */
   public long chunkAtDroppedTail(OrderedStore.View view) throws IOException {
     byte[] key = IndexKeys.meta(DROPPED_TAIL);
-    return number(key, view.get(key), -1);
+    return IndexValues.number(key, view.get(key), -1);
   }
 
   public void chunkAtDroppedTail(long chunk) throws IOException {
     byte[] key = IndexKeys.meta(DROPPED_TAIL);
-    store.put(key, number(key, chunk));
+    store.put(key, IndexValues.number(key, chunk));
   }
 
   public void commit() throws IOException {
@@ -350,52 +335,5 @@ public final class BlockIndex {
 
   public void close() {
     store.close();
-  }
-
-  public static BlockRow decode(BlockKey block, byte[] key, byte[] value) throws IOException {
-    ByteBuffer in = checked(key, value);
-    try {
-      long group = in.getLong();
-      long epoch = in.getLong();
-      return BlockRow.decodeBody(block, group, epoch, in.getInt(), in);
-    } catch (RuntimeException e) {
-      throw new IndexException("The index entry of " + block + " is damaged: " + e.getMessage(), e);
-    }
-  }
-
-  /**
-   * @throws IndexException if a number does not match its checksum
-   */
-  public static void verifyChecksum(byte[] key, byte[] value) throws IOException {
-    number(key, value, 0);
-  }
-
-  static byte[] number(byte[] key, long value) {
-    return withCrc(key, ByteBuffer.allocate(8).putLong(value));
-  }
-
-  static long number(byte[] key, byte @Nullable [] value, long defaultValue) throws IOException {
-    return value == null ? defaultValue : checked(key, value).getLong();
-  }
-
-  static byte[] withCrc(byte[] key, ByteBuffer value) {
-    byte[] bytes = new byte[value.position() + 4];
-    value.flip().get(bytes, 0, value.limit());
-    ByteBuffer.wrap(bytes).putInt(bytes.length - 4, crc(key, bytes));
-    return bytes;
-  }
-
-  private static int crc(byte[] key, byte[] bytes) {
-    CRC32C crc = new CRC32C();
-    crc.update(key);
-    crc.update(bytes, 0, bytes.length - 4);
-    return (int) crc.getValue();
-  }
-
-  static ByteBuffer checked(byte[] key, byte[] value) throws IOException {
-    if (value.length < 12 || ByteBuffer.wrap(value).getInt(value.length - 4) != crc(key, value)) {
-      throw new IndexException("An entry of the index does not match its checksum", null);
-    }
-    return ByteBuffer.wrap(value, 0, value.length - 4);
   }
 }

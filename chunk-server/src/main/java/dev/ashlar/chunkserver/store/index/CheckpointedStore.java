@@ -80,7 +80,7 @@ final class CheckpointedStore implements OrderedStore {
       byte[] stored = durable.committed().get(DIGEST_KEY);
       byte[] mark = durable.committed().get(SUMMARIZED_KEY);
       long marked =
-          BlockIndex.number(SUMMARIZED_KEY, mark, 0)
+          IndexValues.number(SUMMARIZED_KEY, mark, 0)
               - positionHash(durable.committed())
               + hash(SUMMARIZED_KEY, mark);
       summarized = mark != null && Arrays.equals(stored, digestEntry(marked));
@@ -215,7 +215,7 @@ final class CheckpointedStore implements OrderedStore {
       }
       long unmarked = nextDigest - hash(SUMMARIZED_KEY, durable.pending().get(SUMMARIZED_KEY));
       long mark = unmarked + positionHash(durable.pending());
-      nextDigest += write(SUMMARIZED_KEY, BlockIndex.number(SUMMARIZED_KEY, mark));
+      nextDigest += write(SUMMARIZED_KEY, IndexValues.number(SUMMARIZED_KEY, mark));
       durable.put(DIGEST_KEY, digestEntry(nextDigest));
       durable.commit();
     } finally {
@@ -230,7 +230,7 @@ final class CheckpointedStore implements OrderedStore {
 
   /** Part of the mark, because releases before 0.4.0 change rows without changing the digest. */
   private static long positionHash(View view) throws IOException {
-    byte[] key = IndexKeys.meta(BlockIndex.POSITION);
+    byte[] key = IndexKeys.meta(IndexKeys.POSITION);
     return hash(key, view.get(key));
   }
 
@@ -270,7 +270,7 @@ final class CheckpointedStore implements OrderedStore {
   }
 
   private static byte[] digestEntry(long digest) {
-    return BlockIndex.number(DIGEST_KEY, digest);
+    return IndexValues.number(DIGEST_KEY, digest);
   }
 
   private static long charge(byte[] key, byte @Nullable [] value) {

@@ -70,13 +70,13 @@ public final class IndexCheck implements LmdbFile.Visitor {
       case IndexKeys.BLOCK -> {
         require(key.length == 19);
         BlockKey block = IndexKeys.blockOf(key);
-        difference += hash(BlockIndex.decode(block, key, value).group(), block);
+        difference += hash(IndexValues.decode(block, key, value).group(), block);
       }
       case IndexKeys.GROUP -> {
         require(key.length == 27 && value.length == 0);
         difference -= hash(IndexKeys.longAfterTable(key), IndexKeys.blockOf(key));
       }
-      case IndexKeys.FENCE, IndexKeys.META -> BlockIndex.verifyChecksum(key, value);
+      case IndexKeys.FENCE, IndexKeys.META -> IndexValues.verifyChecksum(key, value);
       default -> throw new LmdbFile.Damaged("an entry of the index has an unknown key");
     }
     digestDifference +=

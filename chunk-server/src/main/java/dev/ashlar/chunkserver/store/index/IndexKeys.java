@@ -21,6 +21,7 @@ public final class IndexKeys {
   static final byte GROUP = 'g';
   static final byte META = 'm';
   static final char HEAD = 'z';
+  static final char POSITION = 'p';
 
   /** Leading bytes that the block keys of one chunk share. */
   static final int CHUNK_PREFIX_BYTES = 9;

@@ -75,7 +75,7 @@ public final class IndexSummary {
           prefix,
           prefix,
           (key, value) -> {
-            ByteBuffer sums = BlockIndex.checked(key, value);
+            ByteBuffer sums = IndexValues.checked(key, value);
             add(
                 kind,
                 ByteBuffer.wrap(key).getLong(prefix.length),
@@ -88,7 +88,7 @@ public final class IndexSummary {
 
   /** Adds or subtracts the rows with a key prefix, which must not split the versions of a block. */
   void addRows(OrderedStore.View view, byte[] prefix, int sign) throws IOException {
-    BlockIndex.rows(
+    IndexValues.rows(
         view,
         prefix,
         prefix.length,
@@ -124,14 +124,14 @@ public final class IndexSummary {
     for (Counter change : counters.values()) {
       byte[] key = IndexKeys.counter(change.kind.letter, change.id);
       byte[] value = stored.get(key);
-      ByteBuffer old = value == null ? ByteBuffer.allocate(16) : BlockIndex.checked(key, value);
+      ByteBuffer old = value == null ? ByteBuffer.allocate(16) : IndexValues.checked(key, value);
       long first = old.getLong() + change.first;
       long second = old.getLong() + change.second;
       entries.put(
           key,
           first == 0 && second == 0
               ? null
-              : BlockIndex.withCrc(key, ByteBuffer.allocate(16).putLong(first).putLong(second)));
+              : IndexValues.withCrc(key, ByteBuffer.allocate(16).putLong(first).putLong(second)));
     }
     return entries;
   }

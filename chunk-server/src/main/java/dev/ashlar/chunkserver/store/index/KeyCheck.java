@@ -40,7 +40,7 @@ record KeyCheck(LmdbTable.Snapshot index) {
     for (byte[] key : new byte[][] {IndexKeys.head(block), IndexKeys.block(block)}) {
       byte[] value = index.get(key);
       if (value != null) {
-        return BlockIndex.checked(key, value).getLong();
+        return IndexValues.checked(key, value).getLong();
       }
     }
     throw damaged();

@@ -7,18 +7,24 @@ import java.util.LinkedHashSet;
  * recently used channel is closed. Thread-safe.
  */
 final class IdleReadChannels {
+  /** A file with a read channel. */
+  interface Reader {
+    /** Closes the read channel unless it is in use again. */
+    void closeUnused();
+  }
+
   private final int capacity;
 
   /** Least recently used first. May include files that are in use again. */
-  private final LinkedHashSet<RealSegmentFile> unused = new LinkedHashSet<>();
+  private final LinkedHashSet<Reader> unused = new LinkedHashSet<>();
 
   IdleReadChannels(int capacity) {
     this.capacity = capacity;
   }
 
   /** Records that a file's last user has released it. The caller must not hold any file's lock. */
-  void unused(RealSegmentFile file) {
-    RealSegmentFile oldest;
+  void unused(Reader file) {
+    Reader oldest;
     synchronized (this) {
       unused.addLast(file);
       oldest = unused.size() > capacity ? unused.removeFirst() : null;
@@ -29,7 +35,7 @@ final class IdleReadChannels {
   }
 
   /** Removes a file that was closed permanently. */
-  synchronized void remove(RealSegmentFile file) {
+  synchronized void remove(Reader file) {
     unused.remove(file);
   }
 }

@@ -4,7 +4,6 @@ import dev.ashlar.protocol.internal.storage.WriteTuning;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryStream;
-import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -14,35 +13,14 @@ import org.jspecify.annotations.Nullable;
 
 /** Segment files in a directory of the real file system. */
 public final class RealDiskIo implements DiskIo {
-  /**
-   * The maximum number of idle read channels per disk. A process has many disks and often a limit
-   * of 4096 descriptors, and reopening a file costs only microseconds.
-   */
-  static final int OPEN_READERS = 128;
-
-  /**
-   * With more free space than this, the value is cached for {@link #SPACE_CACHE_NS}, since nothing
-   * fills that much so fast.
-   */
-  private static final long AMPLE_FREE_BYTES = 4L << 30;
-
-  private static final long SPACE_CACHE_NS = 200_000_000;
 
   private final Path directory;
-  private final FileStore space;
+  private final SegmentFileSystem fileSystem;
   private final SpareSegments spares;
-  private final Mount mount;
   private final @Nullable Boolean hardDisk;
-  private final DirectAppender.Memory memory = new DirectAppender.Memory();
-  private final IdleReadChannels readers = new IdleReadChannels(OPEN_READERS);
-  private volatile boolean direct;
-  private volatile Free free = new Free(0, 0);
 
   /** The directory, kept open so that it can be synced even when no descriptors are left. */
   private final FileChannel names;
-
-  /** The file system's free space and when it was queried. */
-  private record Free(long bytes, long askedNs) {}
 
   public RealDiskIo(Path directory) throws IOException {
     this(directory, HardDiskProbe.run(directory, Mount.of(directory)));
@@ -52,28 +30,13 @@ public final class RealDiskIo implements DiskIo {
     this.hardDisk = hardDisk;
     this.spares = new SpareSegments(directory);
     this.directory = directory;
-    this.space = Files.getFileStore(directory);
-    this.mount = Mount.of(directory);
-    this.direct = !mount.type().equals("zfs"); // its preallocation succeeds, but reserves nothing
+    this.fileSystem = new SegmentFileSystem(directory);
     this.names = LinuxFiles.open(directory, StandardOpenOption.READ);
   }
 
-  /** Whether segments are written with direct I/O. */
-  boolean direct() {
-    return direct;
-  }
-
-  /** Falls back to buffered writes, because the file system does not support direct I/O. */
-  void notDirect() {
-    direct = false;
-  }
-
-  DirectAppender.Memory memory() {
-    return memory;
-  }
-
-  IdleReadChannels readers() {
-    return readers;
+  /** For tests. */
+  SegmentFileSystem fileSystem() {
+    return fileSystem;
   }
 
   @Override
@@ -90,7 +53,7 @@ public final class RealDiskIo implements DiskIo {
 
   @Override
   public SegmentFile create(String name) throws IOException {
-    RealSegmentFile file = new RealSegmentFile(directory.resolve(name), this);
+    RealSegmentFile file = new RealSegmentFile(directory.resolve(name), fileSystem);
     file.create(spares.take(directory.resolve(name)));
     return file;
   }
@@ -98,7 +61,9 @@ public final class RealDiskIo implements DiskIo {
   @Override
   public boolean prepareFiles(int bytes) throws IOException {
     boolean wanted = Boolean.TRUE.equals(hardDisk) && WriteTuning.SPARE_FILES.isOn();
-    return direct && overwritesInPlace() && spares.step(bytes, usableBytes(), wanted);
+    return fileSystem.direct()
+        && fileSystem.overwritesInPlace()
+        && spares.step(bytes, usableBytes(), wanted);
   }
 
   @Override
@@ -106,13 +71,9 @@ public final class RealDiskIo implements DiskIo {
     return hardDisk;
   }
 
-  boolean overwritesInPlace() {
-    return mount.overwritesInPlace();
-  }
-
   @Override
   public SegmentFile open(String name) throws IOException {
-    return new RealSegmentFile(directory.resolve(name), this);
+    return new RealSegmentFile(directory.resolve(name), fileSystem);
   }
 
   @Override
@@ -127,24 +88,17 @@ public final class RealDiskIo implements DiskIo {
 
   @Override
   public boolean holesFreeSpace() {
-    // Btrfs frees an extent only when all of it is punched, yet reports the file as smaller.
-    return !mount.type().equals("btrfs");
+    return fileSystem.holesFreeSpace();
   }
 
   @Override
   public long totalBytes() throws IOException {
-    return space.getTotalSpace();
+    return fileSystem.totalBytes();
   }
 
   @Override
   public long usableBytes() throws IOException {
-    long now = System.nanoTime();
-    Free known = free;
-    if (known.bytes < AMPLE_FREE_BYTES || now - known.askedNs > SPACE_CACHE_NS) {
-      known = new Free(space.getUsableSpace(), now);
-      free = known;
-    }
-    return known.bytes;
+    return fileSystem.usableBytes();
   }
 
   @Override

@@ -27,11 +27,11 @@ import org.slf4j.LoggerFactory;
  * is required because the bytes are buffered first, and at flush time it is too late to reject a
  * write for lack of space.
  */
-public final class RealSegmentFile implements SegmentFile {
+public final class RealSegmentFile implements SegmentFile, IdleReadChannels.Reader {
   private static final Logger LOG = LoggerFactory.getLogger(RealSegmentFile.class);
 
   private final Path path;
-  private final RealDiskIo owner;
+  private final SegmentFileSystem fileSystem;
 
   /** Space is preallocated in steps of this many bytes, as long as they fit. */
   public static final long RESERVE = 4 << 20;
@@ -56,9 +56,9 @@ public final class RealSegmentFile implements SegmentFile {
   private volatile boolean closed;
   private final AtomicInteger users = new AtomicInteger();
 
-  RealSegmentFile(Path path, RealDiskIo owner) {
+  RealSegmentFile(Path path, SegmentFileSystem fileSystem) {
     this.path = path;
-    this.owner = owner;
+    this.fileSystem = fileSystem;
   }
 
   /**
@@ -93,7 +93,7 @@ public final class RealSegmentFile implements SegmentFile {
   @Override
   public long allocated() throws IOException {
     long size = size();
-    if (!owner.holesFreeSpace()) {
+    if (!fileSystem.holesFreeSpace()) {
       return size;
     }
     size = appender == null ? size : Math.min(size, appender.end());
@@ -107,7 +107,7 @@ public final class RealSegmentFile implements SegmentFile {
     if (!decided) {
       decided = true;
       reserved = Math.max(position, spareBytes); // earlier ranges may have been punched out
-      appender = owner.direct() ? openAppender(position + left) : null;
+      appender = fileSystem.direct() ? openAppender(position + left) : null;
       if (appender == null && spareBytes > 0) {
         truncate(position); // only an appender removes the zeros when the segment ends
         spareBytes = 0;
@@ -134,13 +134,13 @@ public final class RealSegmentFile implements SegmentFile {
   private @Nullable DirectAppender openAppender(long end) throws IOException {
     try {
       if (reserve(end)) {
-        return DirectAppender.open(path, owner.memory(), spareBytes);
+        return DirectAppender.open(path, fileSystem.memory(), spareBytes);
       }
     } catch (UnsupportedOperationException | FileSystemException e) {
       // Some file systems reject O_DIRECT. A broken one will fail the buffered write too.
       LOG.debug("No direct writing to {}", path, e);
     }
-    owner.notDirect();
+    fileSystem.notDirect();
     return null;
   }
 
@@ -177,7 +177,7 @@ public final class RealSegmentFile implements SegmentFile {
     boolean full =
         text.contains("no space left")
             || text.contains("quota exceeded")
-            || owner.usableBytes() < wanted + (1 << 20);
+            || fileSystem.usableBytes() < wanted + (1 << 20);
     return full ? new NoSpaceException("The file system of " + path + " is full", e) : e;
   }
 
@@ -224,8 +224,8 @@ public final class RealSegmentFile implements SegmentFile {
     long size = zeros.beforeSync(direct.end(), filled, System.currentTimeMillis());
     if (size > filled
         && WriteTuning.ZERO_AHEAD.isOn()
-        && owner.overwritesInPlace()
-        && owner.usableBytes() > ZEROS_FREE_BYTES) {
+        && fileSystem.overwritesInPlace()
+        && fileSystem.usableBytes() > ZEROS_FREE_BYTES) {
       direct.fillTo(tryReserve(size) ? size : 0);
       WriteTuning.ZERO_AHEAD.count(direct.filled() - filled);
     }
@@ -301,12 +301,12 @@ public final class RealSegmentFile implements SegmentFile {
   @Override
   public void release() {
     if (users.decrementAndGet() == 0 && !closed) {
-      owner.readers().unused(this);
+      fileSystem.readers().unused(this);
     }
   }
 
-  /** Closes the read channel unless it is in use again. */
-  void closeUnused() {
+  @Override
+  public void closeUnused() {
     if (opening.tryLock()) {
       try {
         if (users.get() == 0) {
@@ -348,7 +348,7 @@ public final class RealSegmentFile implements SegmentFile {
         position % DirectAppender.PAGE == 0
             && into.remaining() % DirectAppender.PAGE == 0
             && into.alignmentOffset(into.position(), DirectAppender.PAGE) == 0;
-    if (!owner.direct() || (!aligned && into.remaining() >= DirectAppender.UNCOPIED_BYTES)) {
+    if (!fileSystem.direct() || (!aligned && into.remaining() >= DirectAppender.UNCOPIED_BYTES)) {
       return false;
     }
     try (FileChannel direct = FileChannel.open(path, StandardOpenOption.READ, DirectOption.get())) {
@@ -419,7 +419,7 @@ public final class RealSegmentFile implements SegmentFile {
     } finally {
       opening.unlock();
     }
-    owner.readers().remove(this);
+    fileSystem.readers().remove(this);
     endWriting();
   }
 }

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import dev.ashlar.chunkserver.store.index.BlockIndex;
 import dev.ashlar.chunkserver.store.index.IndexException;
 import dev.ashlar.chunkserver.store.index.IndexKeys;
+import dev.ashlar.chunkserver.store.index.IndexValues;
 import dev.ashlar.chunkserver.store.log.BlockRow;
 import dev.ashlar.chunkserver.store.log.Extent;
 import dev.ashlar.chunkserver.store.log.LogAddress;
@@ -116,11 +117,11 @@ class StoreFuzzTest {
   }
 
   private static BlockRow row(byte[] key, byte[] value) throws IOException {
-    return BlockIndex.decode(BLOCK, key, value);
+    return IndexValues.decode(BLOCK, key, value);
   }
 
   private static Object number(byte[] key, byte[] value) throws IOException {
-    BlockIndex.verifyChecksum(key, value);
+    IndexValues.verifyChecksum(key, value);
     return value;
   }
 

@@ -115,7 +115,7 @@ class LargeIndexTest {
     try (LmdbStore store = LmdbStore.open(dir)) {
       store.delete(IndexKeys.block(key));
       store.delete(IndexKeys.grouped(1, key));
-      store.put(CheckpointedStore.DIGEST_KEY, BlockIndex.number(CheckpointedStore.DIGEST_KEY, 1));
+      store.put(CheckpointedStore.DIGEST_KEY, IndexValues.number(CheckpointedStore.DIGEST_KEY, 1));
       store.commit();
     }
     open();
@@ -132,11 +132,11 @@ class LargeIndexTest {
 
   @Test
   void aReleaseThatIgnoresTheDigestInvalidatesTheSummary() throws IOException {
-    byte[] position = IndexKeys.meta(BlockIndex.POSITION);
+    byte[] position = IndexKeys.meta(IndexKeys.POSITION);
     try (LmdbStore store = LmdbStore.open(dir)) {
       store.delete(IndexKeys.block(row(1).key()));
       store.delete(IndexKeys.grouped(1, row(1).key()));
-      store.put(position, BlockIndex.number(position, 1));
+      store.put(position, IndexValues.number(position, 1));
       store.commit();
     }
     open();

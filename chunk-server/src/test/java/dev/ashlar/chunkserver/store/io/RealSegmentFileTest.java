@@ -146,7 +146,9 @@ class RealSegmentFileTest {
         file.sync();
         sizes.add(file.size());
       }
-      assumeTrue(io.direct() && io.overwritesInPlace(), "needs overwrites in place");
+      assumeTrue(
+          io.fileSystem().direct() && io.fileSystem().overwritesInPlace(),
+          "needs overwrites in place");
       assertTrue(sizes.size() <= 20, "It had " + sizes.size() + " sizes");
       assertTrue(Math.abs(file.allocated() - 200 * 8192) < 64 << 10, "The zeros count as used");
     }
@@ -270,7 +272,7 @@ class RealSegmentFileTest {
   void readingManyFilesKeepsFewOpen() throws IOException {
     byte[] bytes = random(new Random(4), 100);
     List<SegmentFile> files = new ArrayList<>();
-    for (int i = 1; i <= RealDiskIo.OPEN_READERS * 2; i++) {
+    for (int i = 1; i <= SegmentFileSystem.OPEN_READERS * 2; i++) {
       Files.write(dir.resolve(SegmentName.of(i)), bytes);
       files.add(io.open(SegmentName.of(i)));
     }
@@ -280,13 +282,13 @@ class RealSegmentFileTest {
         assertArrayEquals(bytes, read(file, bytes.length));
       }
       assertEquals(
-          RealDiskIo.OPEN_READERS + 2,
+          SegmentFileSystem.OPEN_READERS + 2,
           openSegmentNames().size(),
           "What is sent from is open twice");
     }
     assertTrue(sending.isOpen(), "A reply that is being sent needs its file");
     files.getFirst().release();
-    assertEquals(RealDiskIo.OPEN_READERS + 1, openSegmentNames().size());
+    assertEquals(SegmentFileSystem.OPEN_READERS + 1, openSegmentNames().size());
     assertTrue(sending.isOpen(), "It was used last");
     for (SegmentFile file : files) {
       file.close();

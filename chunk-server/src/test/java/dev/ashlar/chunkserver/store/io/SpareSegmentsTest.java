@@ -127,7 +127,7 @@ final class SpareSegmentsTest {
   @Test
   void bufferedSegmentKeepsNoZeros() throws IOException {
     try (RealDiskIo io = prepared()) {
-      io.notDirect();
+      io.fileSystem().notDirect();
       try (SegmentFile file = io.create(SegmentName.of(1))) {
         file.write(0, ByteBuffer.allocate(64));
         assertEquals(64, file.size());
