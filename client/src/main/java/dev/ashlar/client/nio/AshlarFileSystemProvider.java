@@ -84,8 +84,10 @@ public final class AshlarFileSystemProvider extends FileSystemProvider {
               + env.keySet());
     }
     Credentials credentials = credentials(env.get("credentials"));
-    ClusterFileSystem fs =
-        new ClusterFileSystem(this, authority, config.withOwnerOf(credentials), credentials);
+    ClusterConnection connection =
+        new ClusterConnection(
+            config.withOwnerOf(credentials), credentials, () -> remove(authority));
+    ClusterFileSystem fs = new ClusterFileSystem(this, authority, connection);
     fileSystems.put(authority, fs);
     return fs;
   }
@@ -111,7 +113,7 @@ public final class AshlarFileSystemProvider extends FileSystemProvider {
     return fs;
   }
 
-  synchronized void remove(String authority) {
+  private synchronized void remove(String authority) {
     fileSystems.remove(authority);
   }
 
@@ -176,7 +178,7 @@ public final class AshlarFileSystemProvider extends FileSystemProvider {
   public Path readSymbolicLink(Path link) throws IOException {
     ClusterPath path = ClusterPath.from(link);
     Attr attr = Lookup.attr(path, false);
-    if (!Lookup.isLink(attr)) {
+    if (!Links.isLink(attr)) {
       throw new NotLinkException(link.toString());
     }
     return path.getFileSystem().getPath(Lookup.linkTarget(path, attr));
@@ -238,21 +240,20 @@ public final class AshlarFileSystemProvider extends FileSystemProvider {
                   case EXECUTE -> SecurityRequest.CheckAccess.EXECUTE;
                 })
             .sum();
-    Errors.run(
-        path,
-        () -> ClusterPath.from(path).getFileSystem().client().checkAccess(attr.inode(), rights));
+    ClusterPath own = ClusterPath.from(path);
+    own.run(() -> own.connection().client().checkAccess(attr.inode(), rights));
   }
 
   @Override
   public <V extends FileAttributeView> @Nullable V getFileAttributeView(
       Path path, Class<V> type, LinkOption... options) {
     if (type == UserDefinedFileAttributeView.class) {
-      return type.cast(new UserView(ClusterPath.from(path), Lookup.follows(options)));
+      return type.cast(new UserView(ClusterPath.from(path), Links.follows(options)));
     }
     String name = PosixView.NAMES.get(type);
     return name == null
         ? null
-        : type.cast(new PosixView(name, ClusterPath.from(path), Lookup.follows(options)));
+        : type.cast(new PosixView(name, ClusterPath.from(path), Links.follows(options)));
   }
 
   @Override
@@ -261,18 +262,18 @@ public final class AshlarFileSystemProvider extends FileSystemProvider {
     if (!type.isAssignableFrom(PosixFileAttributes.class)) {
       throw Errors.unsupported(type.getName());
     }
-    return type.cast(Attributes.read(ClusterPath.from(path), Lookup.follows(options)));
+    return type.cast(Attributes.read(ClusterPath.from(path), Links.follows(options)));
   }
 
   @Override
   public Map<String, Object> readAttributes(Path path, String attributes, LinkOption... options)
       throws IOException {
-    return NamedAttributes.parse(attributes).read(ClusterPath.from(path), Lookup.follows(options));
+    return NamedAttributes.parse(attributes).read(ClusterPath.from(path), Links.follows(options));
   }
 
   @Override
   public void setAttribute(Path path, String attribute, Object value, LinkOption... options)
       throws IOException {
-    NamedAttributes.parse(attribute).write(ClusterPath.from(path), Lookup.follows(options), value);
+    NamedAttributes.parse(attribute).write(ClusterPath.from(path), Links.follows(options), value);
   }
 }

@@ -45,7 +45,7 @@ record Attributes(Attr attr, Object fileKey) implements PosixFileAttributes {
 
   @Override
   public boolean isSymbolicLink() {
-    return Lookup.isLink(attr);
+    return Links.isLink(attr);
   }
 
   @Override

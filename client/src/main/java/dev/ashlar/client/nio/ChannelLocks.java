@@ -2,9 +2,9 @@ package dev.ashlar.client.nio;
 
 import dev.ashlar.client.FileLocks;
 import dev.ashlar.client.LockOwner;
+import dev.ashlar.protocol.message.Attr;
 import java.io.Closeable;
 import java.io.IOException;
-import java.nio.channels.AsynchronousCloseException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
@@ -13,12 +13,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import org.jspecify.annotations.Nullable;
 
 /** Implements {@link FileLock} with cluster-wide locks, and rejects overlaps as Java requires. */
 final class ChannelLocks {
-  /** How often a waiter checks whether its channel was closed. */
-  private static final Duration WAIT = Duration.ofSeconds(1);
 
   private final FileLocks cluster;
   private final Set<RangeLock> locks = ConcurrentHashMap.newKeySet();
@@ -28,34 +25,13 @@ final class ChannelLocks {
     this.cluster = cluster;
   }
 
-  @Nullable FileLock acquire(
-      ClusterFileChannel channel, long start, long size, boolean shared, boolean wait)
-      throws IOException {
-    long length = size == 0 ? FileLocks.END - start : size;
-    RangeLock lock = reserve(channel, start, length, shared);
-    boolean granted = false;
-    try {
-      do {
-        granted = channel.io(wait, () -> lock.tryAcquire(wait ? WAIT : Duration.ZERO));
-        if (!channel.isOpen()) {
-          lock.unlock();
-          throw new AsynchronousCloseException();
-        }
-      } while (wait && !granted);
-      return granted ? lock : null;
-    } finally {
-      if (!granted) {
-        locks.remove(lock);
-      }
-    }
-  }
-
-  private synchronized RangeLock reserve(
-      ClusterFileChannel channel, long start, long size, boolean shared) {
-    long inode = channel.attr().inode();
+  /** Reserves a range in this JVM. The caller must acquire or abandon the result. */
+  synchronized RangeLock reserve(
+      FileChannel channel, Attr file, long start, long size, boolean shared) {
+    long inode = file.inode();
     LockOwner owner =
         new LockOwner(inode, LockOwner.Kind.RANGE, ++lastId, (int) ProcessHandle.current().pid());
-    RangeLock lock = new RangeLock(channel, start, size, shared, owner);
+    RangeLock lock = new RangeLock(channel, file, start, size, shared, owner);
     if (locks.stream()
         .anyMatch(other -> other.owner.inode() == inode && other.overlaps(start, size))) {
       throw new OverlappingFileLockException();
@@ -71,21 +47,27 @@ final class ChannelLocks {
         .toList();
   }
 
-  private final class RangeLock extends FileLock {
+  final class RangeLock extends FileLock {
     private final LockOwner owner;
 
     /** A directory can have only shared locks, which exclude nobody. The masters are not told. */
     private final boolean local;
 
-    RangeLock(ClusterFileChannel channel, long start, long size, boolean shared, LockOwner owner) {
+    RangeLock(
+        FileChannel channel, Attr file, long start, long size, boolean shared, LockOwner owner) {
       super(channel, start, size, shared);
       this.owner = owner;
-      this.local = channel.attr().isDirectory();
+      this.local = file.isDirectory();
     }
 
     boolean tryAcquire(Duration wait) throws IOException {
       return local
           || cluster.tryLock(owner, position(), position() + size(), !isShared(), wait).isPresent();
+    }
+
+    /** Ends the reservation of a lock that was not acquired. */
+    void abandon() {
+      locks.remove(this);
     }
 
     @Override

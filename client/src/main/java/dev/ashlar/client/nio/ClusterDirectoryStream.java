@@ -46,8 +46,8 @@ final class ClusterDirectoryStream implements SecureDirectoryStream<Path> {
     this.directory = directory;
     this.inode = inode;
     this.filter = Objects.requireNonNull(filter);
-    AshlarFileSystem fs = directory.getFileSystem().client();
-    watch = Errors.call(directory, () -> fs.snapshots().watch(inode));
+    AshlarFileSystem fs = directory.connection().client();
+    watch = directory.call(() -> fs.snapshots().watch(inode));
     BucketView view = new BucketView(fs);
     this.entries =
         new DirectoryCursor(after ->
@@ -58,7 +58,7 @@ final class ClusterDirectoryStream implements SecureDirectoryStream<Path> {
 
   static ClusterDirectoryStream open(ClusterPath directory, long inode, Filter<? super Path> filter)
       throws IOException {
-    return directory.getFileSystem().track(new ClusterDirectoryStream(directory, inode, filter));
+    return directory.connection().track(new ClusterDirectoryStream(directory, inode, filter));
   }
 
   @Override
@@ -116,7 +116,7 @@ final class ClusterDirectoryStream implements SecureDirectoryStream<Path> {
   @Override
   public SecureDirectoryStream<Path> newDirectoryStream(Path path, LinkOption... options)
       throws IOException {
-    long child = Lookup.directory(below(path), Lookup.follows(options));
+    long child = Lookup.directory(below(path), Links.follows(options));
     return open(directory.resolve(path), child, _ -> true);
   }
 
@@ -159,6 +159,6 @@ final class ClusterDirectoryStream implements SecureDirectoryStream<Path> {
   @Override
   public void close() {
     closed = true;
-    directory.getFileSystem().untrack(this);
+    directory.connection().untrack(this);
   }
 }

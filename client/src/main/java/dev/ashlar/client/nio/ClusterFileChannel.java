@@ -6,6 +6,7 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.SYNC;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import dev.ashlar.client.FileLocks;
 import dev.ashlar.client.OpenFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.errors.Calls;
@@ -27,6 +28,7 @@ import java.nio.channels.NonWritableChannelException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.channels.WritableByteChannel;
 import java.nio.file.OpenOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -37,6 +39,9 @@ import org.jspecify.annotations.Nullable;
 /** A channel on a file or a directory. Calls that use the position take turns; others do not. */
 final class ClusterFileChannel extends FileChannel {
   private static final int TRANSFER_BYTES = 1 << 20;
+
+  /** How often a thread that waits for a lock checks whether the channel was closed. */
+  private static final Duration LOCK_WAIT = Duration.ofSeconds(1);
 
   private final ClusterPath path;
   private final Attr attr;
@@ -80,12 +85,12 @@ final class ClusterFileChannel extends FileChannel {
   }
 
   /** Runs a call that is safe to repeat. An interrupt closes the channel, or else is ignored. */
-  <T> T io(boolean closeOnInterrupt, Calls.Call<T, IOException> call) throws IOException {
+  private <T> T io(boolean closeOnInterrupt, Calls.Call<T, IOException> call) throws IOException {
     check();
     closeIfInterrupted(closeOnInterrupt);
     Calls.Call<T, IOException> retried =
         () ->
-            path.getFileSystem()
+            path.connection()
                 .retry()
                 .call(() -> {
                   if (!isOpen()) {
@@ -300,8 +305,7 @@ final class ClusterFileChannel extends FileChannel {
   public FileLock lock(long offset, long size, boolean shared) throws IOException {
     require(shared ? READ : WRITE);
     try {
-      return Objects.requireNonNull(
-          path.getFileSystem().locks().acquire(this, offset, size, shared, true));
+      return Objects.requireNonNull(acquire(offset, size, shared, true));
     } catch (ClosedByInterruptException e) {
       throw new FileLockInterruptionException();
     }
@@ -310,29 +314,51 @@ final class ClusterFileChannel extends FileChannel {
   @Override
   public @Nullable FileLock tryLock(long offset, long size, boolean shared) throws IOException {
     require(shared ? READ : WRITE);
-    return path.getFileSystem().locks().acquire(this, offset, size, shared, false);
+    return acquire(offset, size, shared, false);
+  }
+
+  private @Nullable FileLock acquire(long start, long size, boolean shared, boolean wait)
+      throws IOException {
+    long length = size == 0 ? FileLocks.END - start : size;
+    ChannelLocks.RangeLock lock =
+        path.connection().locks().reserve(this, attr, start, length, shared);
+    boolean granted = false;
+    try {
+      do {
+        granted = io(wait, () -> lock.tryAcquire(wait ? LOCK_WAIT : Duration.ZERO));
+        if (!isOpen()) {
+          lock.unlock();
+          throw new AsynchronousCloseException();
+        }
+      } while (wait && !granted);
+      return granted ? lock : null;
+    } finally {
+      if (!granted) {
+        lock.abandon();
+      }
+    }
   }
 
   @Override
   protected void implCloseChannel() throws IOException {
 
-    List<Closeable> steps = new ArrayList<>(path.getFileSystem().locks().releasesFor(this));
+    List<Closeable> steps = new ArrayList<>(path.connection().locks().releasesFor(this));
     if (file != null) {
       steps.addFirst(() -> flushAndClose(file));
     }
     try {
-      Uninterruptible.run(() -> ClusterFileSystem.closeAll(steps));
+      Uninterruptible.run(() -> ClusterConnection.closeAll(steps));
     } catch (AshlarException e) {
       throw Errors.translate(path, e);
     } finally {
-      path.getFileSystem().untrack(this);
+      path.connection().untrack(this);
     }
   }
 
   private void flushAndClose(OpenFile open) throws AshlarException {
     try {
       if (options.contains(WRITE)) {
-        path.getFileSystem().retry().run(open::flush);
+        path.connection().retry().run(open::flush);
       }
     } catch (AshlarException e) {
       open.closeInBackground();

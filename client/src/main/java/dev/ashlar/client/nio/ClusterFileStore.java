@@ -4,6 +4,7 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.nio.file.FileStore;
+import java.nio.file.FileSystem;
 import java.nio.file.Files;
 import java.nio.file.attribute.FileAttributeView;
 import java.nio.file.attribute.FileStoreAttributeView;
@@ -11,22 +12,24 @@ import org.jspecify.annotations.Nullable;
 
 /** The cluster's capacity under its default policy, or under a policy on SSDs. */
 final class ClusterFileStore extends FileStore {
-  private final ClusterFileSystem fs;
+  private final FileSystem fs;
+  private final ClusterConnection connection;
 
   /** Empty for the hard disks. */
   private final String ssdPolicy;
 
-  ClusterFileStore(ClusterFileSystem fs, String ssdPolicy) {
+  ClusterFileStore(FileSystem fs, ClusterConnection connection, String ssdPolicy) {
     this.fs = fs;
+    this.connection = connection;
     this.ssdPolicy = ssdPolicy;
   }
 
   /** The store of the path's device class. */
   static ClusterFileStore of(ClusterPath path) throws IOException {
-    ClusterFileSystem fs = path.getFileSystem();
     long inode = Lookup.attr(path, true).inode();
-    String policy = Errors.call(path, () -> fs.client().admin().space(inode)).policy();
-    return new ClusterFileStore(fs, Policy.parse(policy).ssd() ? policy : "");
+    String policy = path.call(() -> path.connection().client().admin().space(inode)).policy();
+    return new ClusterFileStore(
+        path.getFileSystem(), path.connection(), Policy.parse(policy).ssd() ? policy : "");
   }
 
   @Override
@@ -60,7 +63,7 @@ final class ClusterFileStore extends FileStore {
   }
 
   private MasterReply.Space space() throws IOException {
-    return Errors.call(fs.getPath("/"), () -> fs.client().admin().space(ssdPolicy));
+    return connection.call(fs.getPath("/"), () -> connection.client().admin().space(ssdPolicy));
   }
 
   @Override

@@ -4,9 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.net.URI;
+import java.nio.file.FileSystem;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
@@ -29,21 +31,24 @@ final class ClusterPath implements Path {
     long inode() throws AshlarException;
   }
 
-  private final ClusterFileSystem fs;
+  private final FileSystem fs;
+  private final ClusterConnection connection;
   private final String text;
 
   /** The inode of the directory in which a relative path starts; null for the root. */
   private final @Nullable Base base;
 
-  ClusterPath(ClusterFileSystem fs, String input) {
-    this(fs, input, null);
+  ClusterPath(FileSystem fs, ClusterConnection connection, String input) {
+    this(fs, connection, input, null);
   }
 
-  private ClusterPath(ClusterFileSystem fs, String input, @Nullable Base base) {
+  private ClusterPath(
+      FileSystem fs, ClusterConnection connection, String input, @Nullable Base base) {
     if (!FileNames.isByteString(input) || !UTF_8.newEncoder().canEncode(input)) {
       throw new InvalidPathException(input, "A path must be valid Unicode text without NUL");
     }
     this.fs = fs;
+    this.connection = connection;
     this.base = base;
     this.text = (input.startsWith("/") ? "/" : "") + String.join("/", split(input));
   }
@@ -65,12 +70,12 @@ final class ClusterPath implements Path {
   }
 
   private ClusterPath with(String newText) {
-    return new ClusterPath(fs, newText, base);
+    return new ClusterPath(fs, connection, newText, base);
   }
 
   /** This path as seen from an open directory. The result must not reach the application. */
   ClusterPath startingAt(Base directory) {
-    return new ClusterPath(fs, text, directory);
+    return new ClusterPath(fs, connection, text, directory);
   }
 
   /** The inode of the directory in which this path starts. */
@@ -79,8 +84,27 @@ final class ClusterPath implements Path {
     return isAbsolute() ? Attr.ROOT : directory;
   }
 
+  ClusterConnection connection() {
+    return connection;
+  }
+
+  /** Fails if the file system is closed. */
+  PathResolver resolver() {
+    connection.checkOpen();
+    return new PathResolver(connection);
+  }
+
+  /** Runs an operation on this path when it is its turn, and translates its error. */
+  <T> T call(Calls.Call<T, IOException> call) throws IOException {
+    return connection.call(this, call);
+  }
+
+  void run(Calls.Action<IOException> action) throws IOException {
+    call(Calls.asCall(action));
+  }
+
   @Override
-  public ClusterFileSystem getFileSystem() {
+  public FileSystem getFileSystem() {
     return fs;
   }
 
@@ -213,7 +237,7 @@ final class ClusterPath implements Path {
 
   @Override
   public Path toRealPath(LinkOption... options) throws IOException {
-    return Lookup.realPath(this, Lookup.follows(options));
+    return resolver().realPath(this, Links.follows(options));
   }
 
   @Override

@@ -12,6 +12,7 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.nio.file.ClosedWatchServiceException;
+import java.nio.file.FileSystem;
 import java.nio.file.Path;
 import java.nio.file.ProviderMismatchException;
 import java.nio.file.WatchEvent;
@@ -33,18 +34,19 @@ final class ClusterWatchService implements WatchService {
   private static final int MAX_EVENTS = 512;
   private static final Duration PERIOD = Duration.ofSeconds(1);
 
-  private final ClusterFileSystem fs;
+  private final FileSystem fs;
+  private final ClusterConnection connection;
   private final Map<Long, Key> keys = new HashMap<>();
   private final List<Key> ready = new ArrayList<>();
   private @Nullable ChangeWatcher feed;
   private boolean closed;
 
-  ClusterWatchService(ClusterFileSystem fs) {
+  ClusterWatchService(FileSystem fs, ClusterConnection connection) {
     this.fs = fs;
+    this.connection = connection;
   }
 
-  synchronized WatchKey register(ClusterPath path, List<WatchEvent.Kind<?>> kinds)
-      throws IOException {
+  synchronized WatchKey register(Path path, List<WatchEvent.Kind<?>> kinds) throws IOException {
     checkOpen();
     if (path.getFileSystem() != fs) {
       throw new ProviderMismatchException("Use the watch service of " + path.getFileSystem());
@@ -57,11 +59,13 @@ final class ClusterWatchService implements WatchService {
     }
     if (feed == null) {
       ChangeWatcher watcher =
-          Errors.call(path, () -> fs.posix().watch(Attr.ROOT, ChangeWatcher.Scope.TREE, true));
+          connection.call(
+              path, () -> connection.posix().watch(Attr.ROOT, ChangeWatcher.Scope.TREE, true));
       feed = watcher;
       RealWorld.INSTANCE.startLight("ashlar-watch", () -> follow(watcher));
     }
-    Key key = keys.computeIfAbsent(Lookup.directory(path, true), inode -> new Key(path, inode));
+    long directory = new PathResolver(connection).directory(path, Attr.ROOT, true);
+    Key key = keys.computeIfAbsent(directory, inode -> new Key(path, inode));
     key.kinds = kinds;
     return key;
   }
@@ -134,7 +138,7 @@ final class ClusterWatchService implements WatchService {
     if (feed != null) {
       feed.close();
     }
-    fs.untrack(this);
+    connection.untrack(this);
     notifyAll();
   }
 

@@ -2,7 +2,6 @@ package dev.ashlar.client.nio;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.errors.Calls;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryNotEmptyException;
@@ -14,19 +13,6 @@ import java.nio.file.Path;
 /** Translates the library's errors into the JDK's exceptions, with the original as the cause. */
 final class Errors {
   private Errors() {}
-
-  /** Runs an operation on a path when it is its turn. */
-  static <T> T call(Path path, Calls.Call<T, IOException> call) throws IOException {
-    try {
-      return ClusterPath.from(path).getFileSystem().turns().inTurn(Uninterruptible::call, call);
-    } catch (AshlarException e) {
-      throw translate(path, e);
-    }
-  }
-
-  static void run(Path path, Calls.Action<IOException> action) throws IOException {
-    call(path, Calls.asCall(action));
-  }
 
   static IOException translate(Path path, AshlarException cause) {
     String file = path.toString();

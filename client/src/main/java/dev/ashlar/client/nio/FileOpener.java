@@ -47,7 +47,7 @@ final class FileOpener {
   static ClusterFileChannel channel(ClusterPath path, Set<? extends OpenOption> given, int mode)
       throws IOException {
     Set<OpenOption> options = complete(given);
-    return Errors.call(path, () -> open(path, options, mode));
+    return path.call(() -> open(path, options, mode));
   }
 
   private static ClusterFileChannel prepare(
@@ -59,7 +59,7 @@ final class FileOpener {
       if (options.contains(DELETE_ON_CLOSE)) {
         Namespace.delete(path);
       }
-      return path.getFileSystem().track(new ClusterFileChannel(path, file.attr(), file, options));
+      return path.connection().track(new ClusterFileChannel(path, file.attr(), file, options));
     } catch (IOException | RuntimeException e) {
       file.closeInBackground();
       throw e;
@@ -92,10 +92,10 @@ final class FileOpener {
 
   private static ClusterFileChannel open(ClusterPath start, Set<OpenOption> options, int mode)
       throws IOException {
-    ClusterFileSystem fs = start.getFileSystem();
+    ClusterConnection connection = start.connection();
     boolean exclusive = options.contains(CREATE_NEW);
     ClusterPath path = start;
-    for (int step = 0; step <= Lookup.MAX_LINKS; step++) {
+    for (int step = 0; step <= Links.MAX_LINKS; step++) {
       Attr attr =
           exclusive
               ? null
@@ -106,13 +106,15 @@ final class FileOpener {
         }
         Entry entry = Lookup.newEntry(path);
         OpenFile file =
-            fs.posix().create(entry.parent(), entry.name(), mode, fs.owner(), exclusive);
+            connection
+                .posix()
+                .create(entry.parent(), entry.name(), mode, connection.owner(), exclusive);
         return prepare(start, file, options);
       }
-      if (Lookup.isLink(attr) && !options.contains(NOFOLLOW_LINKS)) {
+      if (Links.isLink(attr) && !options.contains(NOFOLLOW_LINKS)) {
         path = path.resolveSibling(Lookup.linkTarget(path, attr));
       } else if (attr.isDirectory() && !options.contains(WRITE)) {
-        return fs.track(new ClusterFileChannel(start, attr, null, options));
+        return connection.track(new ClusterFileChannel(start, attr, null, options));
       } else if (attr.nodeType() != NodeType.FILE) {
         throw attr.isDirectory()
             ? Errors.failure(start, ErrorCode.IS_DIRECTORY, "Is a directory")
@@ -120,12 +122,12 @@ final class FileOpener {
       } else {
         OpenMode access = options.contains(WRITE) ? OpenMode.WRITE : OpenMode.READ;
         OpenFile file =
-            Calls.orNull(() -> fs.posix().open(attr.inode(), access), ErrorCode.NOT_FOUND);
+            Calls.orNull(() -> connection.posix().open(attr.inode(), access), ErrorCode.NOT_FOUND);
         if (file != null) { // otherwise it was replaced or deleted since the lookup, so look again
           return prepare(start, file, options);
         }
       }
     }
-    throw Lookup.tooManyLinks(start);
+    throw Links.tooManyLinks(start);
   }
 }

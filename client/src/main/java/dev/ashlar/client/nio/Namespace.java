@@ -49,17 +49,17 @@ final class Namespace {
   private Namespace() {}
 
   static Attr createDirectory(ClusterPath path, int mode) throws IOException {
-    ClusterFileSystem fs = path.getFileSystem();
+    ClusterConnection connection = path.connection();
     Entry entry = Lookup.newEntry(path);
-    return Errors.call(
-        path, () -> fs.posix().mkdir(entry.parent(), entry.name(), mode, fs.owner()));
+    return path.call(
+        () -> connection.posix().mkdir(entry.parent(), entry.name(), mode, connection.owner()));
   }
 
   static Attr createSymbolicLink(ClusterPath path, String target) throws IOException {
-    ClusterFileSystem fs = path.getFileSystem();
+    ClusterConnection connection = path.connection();
     Entry entry = Lookup.newEntry(path);
-    return Errors.call(
-        path, () -> fs.posix().symlink(entry.parent(), entry.name(), target, fs.owner()));
+    return path.call(
+        () -> connection.posix().symlink(entry.parent(), entry.name(), target, connection.owner()));
   }
 
   static void createLink(ClusterPath path, ClusterPath existing) throws IOException {
@@ -74,9 +74,7 @@ final class Namespace {
     if (target.isDirectory()) {
       throw Errors.failure(existing, ErrorCode.INVALID, "A directory cannot have a hard link");
     }
-    Errors.run(
-        path,
-        () -> path.getFileSystem().client().link(target.inode(), entry.parent(), entry.name()));
+    path.run(() -> path.connection().client().link(target.inode(), entry.parent(), entry.name()));
   }
 
   static void delete(ClusterPath path) throws IOException {
@@ -85,11 +83,11 @@ final class Namespace {
 
   /** Fails unless the entry is of the given kind. */
   static void delete(ClusterPath path, Entry entry, boolean directory) throws IOException {
-    ClusterFileSystem fs = path.getFileSystem();
+    ClusterConnection connection = path.connection();
     if (directory) {
-      Errors.run(path, () -> fs.client().rmdir(entry.parent(), entry.name()));
+      path.run(() -> connection.client().rmdir(entry.parent(), entry.name()));
     } else {
-      Errors.run(path, () -> fs.posix().unlink(entry.parent(), entry.name()));
+      path.run(() -> connection.posix().unlink(entry.parent(), entry.name()));
     }
   }
 
@@ -125,13 +123,11 @@ final class Namespace {
       throws IOException {
     Entry from = Lookup.changeableEntry(source);
     Entry to = Lookup.changeableEntry(target);
-    Errors.run(
-        target,
-        () ->
-            source
-                .getFileSystem()
-                .posix()
-                .rename(from.parent(), from.name(), to.parent(), to.name(), noReplace, false));
+    target.run(() ->
+        source
+            .connection()
+            .posix()
+            .rename(from.parent(), from.name(), to.parent(), to.name(), noReplace, false));
   }
 
   /** Replaces a target of another type. It is deleted last, so that a failure preserves it. */
@@ -151,41 +147,39 @@ final class Namespace {
   /** Fails unless both names still refer to the given objects. */
   private static void exchange(ClusterPath path, Entry a, Attr atA, Entry b, Attr atB)
       throws IOException {
-    ClusterFileSystem fs = path.getFileSystem();
+    ClusterConnection connection = path.connection();
     Guard guard =
-        fs.client()
+        connection
+            .client()
             .guard()
             .named(a.parent(), a.name(), atA.inode())
             .named(b.parent(), b.name(), atB.inode());
-    Errors.run(
-        path,
-        () ->
-            guard.run(
-                () -> fs.posix().rename(a.parent(), a.name(), b.parent(), b.name(), false, true)));
+    path.run(() ->
+        guard.run(() ->
+            connection.posix().rename(a.parent(), a.name(), b.parent(), b.name(), false, true)));
   }
 
   /** Deletes an object as a later step of a call. Fails if another one has taken its name. */
   static void deleteExactly(ClusterPath path, Attr object) throws IOException {
-    ClusterFileSystem fs = path.getFileSystem();
+    ClusterConnection connection = path.connection();
     Entry entry = Lookup.changeableEntry(path);
-    Guard guard = fs.client().guard().named(entry.parent(), entry.name(), object.inode());
-    Errors.run(
-        path,
-        () ->
-            guard.run(() -> {
-              if (object.isDirectory()) {
-                fs.client().rmdir(entry.parent(), entry.name());
-              } else {
-                fs.posix().unlink(entry.parent(), entry.name());
-              }
-            }));
+    Guard guard = connection.client().guard().named(entry.parent(), entry.name(), object.inode());
+    path.run(() ->
+        guard.run(() -> {
+          if (object.isDirectory()) {
+            connection.client().rmdir(entry.parent(), entry.name());
+          } else {
+            connection.posix().unlink(entry.parent(), entry.name());
+          }
+        }));
   }
 
   private static void moveAcross(ClusterPath source, ClusterPath target, List<CopyOption> options)
       throws IOException {
     Attr attr = Lookup.attr(source, false);
     if (attr.isDirectory()
-        && !Errors.call(source, () -> source.getFileSystem().client().readdir(attr.inode(), "", 1))
+        && !source
+            .call(() -> source.connection().client().readdir(attr.inode(), "", 1))
             .entries()
             .isEmpty()) {
       throw new DirectoryNotEmptyException(source.toString());
@@ -209,7 +203,7 @@ final class Namespace {
       throw Errors.failure(
           source, ErrorCode.INVALID, "A special file can be copied only through a mount");
     }
-    String link = Lookup.isLink(attr) ? Lookup.linkTarget(source, attr) : "";
+    String link = Links.isLink(attr) ? Lookup.linkTarget(source, attr) : "";
     Map<String, byte[]> xattrs =
         options.contains(COPY_ATTRIBUTES) ? copiedXattrs(source, attr) : Map.of();
     Attr old = Lookup.find(target);
@@ -242,23 +236,20 @@ final class Namespace {
                     .withModified(atOnce ? attr.modifiedNs() : StageOptions.NOW);
             CommitOptions details =
                 atOnce ? commitWith(target, attr, xattrs) : CommitOptions.DEFAULT;
-            yield Errors.call(
-                target, () -> copyFile(source.getFileSystem(), attr, target, stage, details));
+            yield target.call(() -> copyFile(source.connection(), attr, target, stage, details));
           }
         };
     if (options.contains(COPY_ATTRIBUTES)) {
-      Errors.run(
-          target,
-          () -> {
-            try {
-              setAttributes(target, copy, attr, atOnce ? Map.of() : xattrs);
-            } catch (AshlarException e) {
-              // The locked copy lacks only the access time and the special bits of the mode.
-              if (!atOnce || e.reason() != ErrorReason.OBJECT_LOCKED) {
-                throw e;
-              }
-            }
-          });
+      target.run(() -> {
+        try {
+          setAttributes(target, copy, attr, atOnce ? Map.of() : xattrs);
+        } catch (AshlarException e) {
+          // The locked copy lacks only the access time and the special bits of the mode.
+          if (!atOnce || e.reason() != ErrorReason.OBJECT_LOCKED) {
+            throw e;
+          }
+        }
+      });
     }
   }
 
@@ -281,18 +272,16 @@ final class Namespace {
 
   private static boolean mayLock(ClusterPath target) throws IOException {
     long directory = Lookup.entry(target).parent();
-    return Errors.call(
-        target,
-        () ->
-            Calls.attempt(
-                () -> target.getFileSystem().client().getxattr(directory, ObjectLock.XATTR),
-                ErrorCode.NO_ATTRIBUTE,
-                ErrorCode.INVALID,
-                ErrorCode.PERMISSION));
+    return target.call(() ->
+        Calls.attempt(
+            () -> target.connection().client().getxattr(directory, ObjectLock.XATTR),
+            ErrorCode.NO_ATTRIBUTE,
+            ErrorCode.INVALID,
+            ErrorCode.PERMISSION));
   }
 
   private static int modeWithoutAcl(ClusterPath path, Attr attr) throws IOException {
-    return Errors.call(path, () -> StoredAcl.modeWithout(path.getFileSystem().client(), attr));
+    return path.call(() -> StoredAcl.modeWithout(path.connection().client(), attr));
   }
 
   /** Copies to a temporary name first, so that a failed copy preserves the target. */
@@ -312,33 +301,31 @@ final class Namespace {
   static void copyAttributes(ClusterPath source, Attr attr, ClusterPath target) throws IOException {
     Attr copy = Lookup.attr(target, false);
     Map<String, byte[]> xattrs = copiedXattrs(source, attr);
-    Errors.run(target, () -> setAttributes(target, copy, attr, xattrs));
+    target.run(() -> setAttributes(target, copy, attr, xattrs));
   }
 
   /** The user's attributes, and then the ACLs, without which the mode could grant too much. */
   private static Map<String, byte[]> copiedXattrs(ClusterPath source, Attr attr)
       throws IOException {
-    ClusterFileSystem fs = source.getFileSystem();
-    return Errors.call(
-        source,
-        () -> {
-          Map<String, byte[]> xattrs = new TreeMap<>(Comparator.<String>reverseOrder());
-          for (String name : fs.posix().xattrs().list(attr.inode())) {
-            if (name.startsWith("user.") || Acl.isAttribute(name)) {
-              xattrs.put(name, fs.client().getxattr(attr.inode(), name));
-            }
-          }
-          return xattrs;
-        });
+    ClusterConnection connection = source.connection();
+    return source.call(() -> {
+      Map<String, byte[]> xattrs = new TreeMap<>(Comparator.<String>reverseOrder());
+      for (String name : connection.posix().xattrs().list(attr.inode())) {
+        if (name.startsWith("user.") || Acl.isAttribute(name)) {
+          xattrs.put(name, connection.client().getxattr(attr.inode(), name));
+        }
+      }
+      return xattrs;
+    });
   }
 
   /** As in the JDK, a caller who cannot set the owner still gets the times. */
   private static void setAttributes(
       ClusterPath target, Attr copy, Attr attr, Map<String, byte[]> xattrs) throws IOException {
-    PosixFileSystem posix = target.getFileSystem().posix();
+    PosixFileSystem posix = target.connection().posix();
     AttrChange times = AttrChange.NONE.accessedNs(attr.accessedNs()).modifiedNs(attr.modifiedNs());
     AttrChange all = times.uid(attr.uid()).gid(attr.gid());
-    boolean link = Lookup.isLink(attr);
+    boolean link = Links.isLink(attr);
     if (!xattrs.isEmpty() && (copy.mode() & 0200) == 0) { // user.* needs write permission
       var _ = posix.setattr(copy.inode(), AttrChange.NONE.mode(copy.mode() | 0200));
     }
@@ -353,7 +340,7 @@ final class Namespace {
   }
 
   private static Attr copyFile(
-      ClusterFileSystem from,
+      ClusterConnection from,
       Attr attr,
       ClusterPath target,
       StageOptions options,
@@ -363,12 +350,12 @@ final class Namespace {
     try (OpenFile file = from.posix().open(attr.inode(), OpenMode.READ)) {
       var _ = file.sync(); // the copy includes what other channels have buffered
     }
-    if (from == target.getFileSystem()) {
+    if (from == target.connection()) {
       return from.client().cloneFile(attr.inode(), entry.parent(), entry.name(), options, details);
     }
     try (FileReader in = from.client().reader(attr.inode());
         FileWriter out =
-            target.getFileSystem().client().stage(entry.parent(), entry.name(), options)) {
+            target.connection().client().stage(entry.parent(), entry.name(), options)) {
       in.transferTo(out);
       return out.commit(details);
     }

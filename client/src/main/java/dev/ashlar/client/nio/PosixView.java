@@ -63,8 +63,6 @@ record PosixView(String name, ClusterPath path, boolean follow) implements Posix
   }
 
   void change(AttrChange change) throws IOException {
-    Errors.run(
-        path,
-        () -> path.getFileSystem().posix().setattr(Lookup.attr(path, follow).inode(), change));
+    path.run(() -> path.connection().posix().setattr(Lookup.attr(path, follow).inode(), change));
   }
 }

@@ -18,10 +18,10 @@ final class RelativeWalk {
     Deque<String> rest = new ArrayDeque<>();
     push(rest, path);
     long directory = start;
-    for (int links = 0; links <= Lookup.MAX_LINKS; ) {
+    for (int links = 0; links <= Links.MAX_LINKS; ) {
       String name = rest.pop();
       Attr found = client.lookup(directory, name);
-      if (Lookup.isLink(found) && (followLast || !rest.isEmpty())) {
+      if (Links.isLink(found) && (followLast || !rest.isEmpty())) {
         String target = client.readlink(found.inode());
         directory = target.startsWith("/") ? Attr.ROOT : directory;
         push(rest, target);

@@ -20,14 +20,14 @@ record UserView(ClusterPath path, boolean follow) implements UserDefinedFileAttr
 
   @Override
   public List<String> list() throws IOException {
-    return Errors.call(path, () -> xattrs().list(inode())).stream()
+    return path.call(() -> xattrs().list(inode())).stream()
         .filter(name -> name.startsWith(PREFIX))
         .map(name -> name.substring(PREFIX.length()))
         .toList();
   }
 
   byte[] value(String name) throws IOException {
-    return Errors.call(path, () -> path.getFileSystem().client().getxattr(inode(), PREFIX + name));
+    return path.call(() -> path.connection().client().getxattr(inode(), PREFIX + name));
   }
 
   Map<String, byte[]> readAll() throws IOException {
@@ -60,18 +60,18 @@ record UserView(ClusterPath path, boolean follow) implements UserDefinedFileAttr
   public int write(String name, ByteBuffer source) throws IOException {
     byte[] value = new byte[source.remaining()];
     source.get(source.position(), value);
-    Errors.run(path, () -> xattrs().set(inode(), PREFIX + name, value, false, false));
+    path.run(() -> xattrs().set(inode(), PREFIX + name, value, false, false));
     source.position(source.limit());
     return value.length;
   }
 
   @Override
   public void delete(String name) throws IOException {
-    Errors.run(path, () -> xattrs().remove(inode(), PREFIX + name));
+    path.run(() -> xattrs().remove(inode(), PREFIX + name));
   }
 
   private PosixXattrs xattrs() {
-    return path.getFileSystem().posix().xattrs();
+    return path.connection().posix().xattrs();
   }
 
   private long inode() throws IOException {
