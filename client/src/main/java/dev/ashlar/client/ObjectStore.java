@@ -1,9 +1,5 @@
 package dev.ashlar.client;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import dev.ashlar.client.internal.read.ExtentPage;
-import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.protocol.Acl;
@@ -11,13 +7,10 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +25,7 @@ public final class ObjectStore {
   private static final int PRIVATE_MODE = 0777 & ~ObjectCommand.UMASK;
 
   private final ClientServices services;
+  private final ObjectSteps steps;
   private final String root;
 
   /**
@@ -51,11 +45,12 @@ public final class ObjectStore {
 
   ObjectStore(ClientServices services, String root) {
     this.services = services;
+    this.steps = new ObjectSteps(services);
     this.root = root;
   }
 
   public ObjectVersions versions() {
-    return new ObjectVersions(services, this, root);
+    return new ObjectVersions(services, root);
   }
 
   /** Creates a private bucket of this client's user. */
@@ -100,16 +95,7 @@ public final class ObjectStore {
         masters.query(
             new ObjectRequest.Find(root, bucket, key, xattrs, masters.clientId()),
             ObjectReply.Found.class);
-    return opened(key, found);
-  }
-
-  Opened opened(String key, ObjectReply.Found found) throws AshlarException {
-    ExtentReply.Extents first = found.extents();
-    return new Opened(
-        found,
-        first == null
-            ? null
-            : new PinnedFileReader(StripedReader.open(services, key, ExtentPage.of(first, 0))));
+    return steps.opened(key, found);
   }
 
   /**
@@ -120,31 +106,10 @@ public final class ObjectStore {
   public List<ObjectReply.Item> list(
       long bucket, String prefix, String delimiter, String after, int limit)
       throws AshlarException {
-    return list(
+    return steps.list(
         (from, wanted) -> new ObjectRequest.ListObjects(bucket, prefix, delimiter, from, wanted),
         after,
         limit);
-  }
-
-  List<ObjectReply.Item> list(
-      BiFunction<byte[], Integer, ObjectRequest> request, String after, int limit)
-      throws AshlarException {
-    List<ObjectReply.Item> items = new ArrayList<>();
-    byte[] from = (after + '\0').getBytes(UTF_8);
-    while (from != null && items.size() < limit) {
-      int wanted = Math.min(limit - items.size(), ObjectRequest.MAX_ITEMS);
-      ObjectReply.Page page =
-          services.masters().query(request.apply(from, wanted), ObjectReply.Page.class);
-      for (ObjectReply.Item item : page.items()) {
-        boolean repeated = item.node() == null && !items.isEmpty() && item.equals(items.getLast());
-        if (!repeated && items.size() < limit) {
-          items.add(item);
-        }
-      }
-
-      from = page.next();
-    }
-    return items;
   }
 
   /**
@@ -168,13 +133,7 @@ public final class ObjectStore {
    * @param expected if not null, fails with EXISTS unless the object still has this version
    */
   public boolean remove(long bucket, String key, @Nullable Attr expected) throws AshlarException {
-    return submitRemove(bucket, key, condition(expected));
-  }
-
-  static CommitFiles.Condition condition(@Nullable Attr expected) {
-    return expected == null
-        ? CommitFiles.Condition.ANY
-        : new CommitFiles.Condition(expected.inode(), expected.version());
+    return submitRemove(bucket, key, ObjectSteps.condition(expected));
   }
 
   /**

@@ -28,27 +28,26 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ObjectVersions {
   private final ClientServices services;
-  private final ObjectStore store;
+  private final ObjectSteps steps;
   private final String root;
   private final @Nullable Sender sender;
 
   private record Sender(String key, String bucket) {}
 
-  ObjectVersions(ClientServices services, ObjectStore store, String root) {
-    this(services, store, root, null);
+  ObjectVersions(ClientServices services, String root) {
+    this(services, root, null);
   }
 
-  private ObjectVersions(
-      ClientServices services, ObjectStore store, String root, @Nullable Sender sender) {
+  private ObjectVersions(ClientServices services, String root, @Nullable Sender sender) {
     this.sender = sender;
     this.services = services;
-    this.store = store;
+    this.steps = new ObjectSteps(services);
     this.root = root;
   }
 
   /** A view whose changes the audit log and the history attribute to an access key. */
   public ObjectVersions forKey(String keyName, String bucket) {
-    return new ObjectVersions(services, store, root, new Sender(keyName, bucket));
+    return new ObjectVersions(services, root, new Sender(keyName, bucket));
   }
 
   private <T extends MasterReply> T submit(Command command, Class<T> reply) throws AshlarException {
@@ -83,7 +82,7 @@ public final class ObjectVersions {
       throws AshlarException {
     ObjectRequest.Find find =
         new ObjectRequest.Find(root, bucket, key, xattrs, services.masters().clientId());
-    return store.opened(key, resolve(find, version).found());
+    return steps.opened(key, resolve(find, version).found());
   }
 
   private ObjectReply.ResolvedObject resolve(ObjectRequest.Find find, String version)
@@ -102,7 +101,7 @@ public final class ObjectVersions {
   public List<ObjectReply.Item> list(
       long bucket, String prefix, String delimiter, String after, long afterId, int limit)
       throws AshlarException {
-    return store.list(
+    return steps.list(
         (from, wanted) ->
             new ObjectRequest.ListVersions(
                 new ObjectRequest.ListObjects(bucket, prefix, delimiter, from, wanted)),
@@ -143,7 +142,7 @@ public final class ObjectVersions {
             bucket,
             key,
             version,
-            ObjectStore.condition(expected),
+            ObjectSteps.condition(expected),
             onlyOld,
             bypass,
             ClockReading.NONE),

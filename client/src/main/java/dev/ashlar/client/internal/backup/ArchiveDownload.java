@@ -51,7 +51,7 @@ public final class ArchiveDownload {
             .distinct()
             .count()
         > 1) {
-      throw BackupDownload.severalClusters();
+      throw severalClusters();
     }
     catalog = new ArchiveCatalog(listings);
     reader = new ArchiveReader(archive, catalog);
@@ -90,5 +90,11 @@ public final class ArchiveDownload {
 
   private static Instant seconds(long timeMs) {
     return Instant.ofEpochSecond(timeMs / 1000);
+  }
+
+  static AshlarException severalClusters() {
+    return new AshlarException(
+        ErrorCode.CONFLICT,
+        "These disks belong to several clusters: give only the servers of one with --servers");
   }
 }

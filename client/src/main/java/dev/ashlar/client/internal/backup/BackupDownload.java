@@ -99,7 +99,7 @@ public final class BackupDownload implements AutoCloseable {
       }
     }
     if (found.keySet().stream().map(RecoveryReply.BackupInfo::cluster).distinct().count() > 1) {
-      throw severalClusters();
+      throw ArchiveDownload.severalClusters();
     }
     return found.values().stream()
         .sorted(
@@ -108,12 +108,6 @@ public final class BackupDownload implements AutoCloseable {
                 .thenComparingLong(backup -> backup.info().index())
                 .reversed())
         .toList();
-  }
-
-  static AshlarException severalClusters() {
-    return new AshlarException(
-        ErrorCode.CONFLICT,
-        "These disks belong to several clusters: give only the servers of one with --servers");
   }
 
   /** The archive on the disks that {@link #find} has found. */

@@ -82,10 +82,10 @@ public final class BufferPool {
     reserved -= size;
     ByteBuffer memory = idle.take(size, borrowed);
     borrowed += size;
-    return new PooledBuffer(this, memory);
+    return new PooledBuffer(memory, () -> recycle(memory));
   }
 
-  public synchronized void recycle(ByteBuffer memory) {
+  private synchronized void recycle(ByteBuffer memory) {
     borrowed -= memory.capacity();
     idle.add(memory);
   }

@@ -15,10 +15,10 @@ public final class PooledBuffer {
   private final MemorySegment segment;
   private final ByteBuf counted;
 
-  public PooledBuffer(BufferPool pool, ByteBuffer memory) {
+  PooledBuffer(ByteBuffer memory, Runnable onLastRelease) {
     this.memory = memory;
     this.segment = MemorySegment.ofBuffer(memory);
-    this.counted = new LentBuffer(memory, () -> pool.recycle(memory));
+    this.counted = new LentBuffer(memory, onLastRelease);
   }
 
   public MemorySegment segment() {

@@ -12,6 +12,7 @@ import dev.ashlar.client.internal.stripe.ChunkAllocator;
 import dev.ashlar.client.internal.stripe.ChunkUpload;
 import dev.ashlar.client.internal.stripe.ContentWriter;
 import dev.ashlar.client.internal.stripe.StagingFile;
+import dev.ashlar.client.internal.stripe.UploadedChunks;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NarrowPolicy;
@@ -182,7 +183,7 @@ final class Relocator {
           requireParity(allocator.reachableBlocks(policy) - policy.k());
         }
       }
-      ChunkUpload.Result target =
+      UploadedChunks target =
           ChunkUpload.run(services, NAME, allocator, policy, copy.length, copy::writeTo);
       Policy code = target.at(0).chunk().policy();
       if (!NarrowPolicy.isNarrow(code)) { // the leader offers the best narrow code that fits

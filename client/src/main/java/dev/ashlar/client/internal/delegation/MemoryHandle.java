@@ -2,6 +2,7 @@ package dev.ashlar.client.internal.delegation;
 
 import dev.ashlar.client.internal.posix.SharedHandle;
 import dev.ashlar.client.internal.session.Failures;
+import dev.ashlar.client.internal.session.Mutex;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import java.nio.ByteBuffer;
@@ -15,7 +16,27 @@ import org.jspecify.annotations.Nullable;
  * methods do nothing, and the caller uses {@link #shared} instead. Thread-safe.
  */
 public final class MemoryHandle {
-  private final WriteBack owner;
+  /** The cache that holds the file. All methods but the first two need its lock. */
+  interface Owner {
+    /** Takes the lock, and makes sure that the cache is still valid. */
+    Mutex.Held enter() throws AshlarException;
+
+    /**
+     * Does not need the masters. If the lock is busy for too long, the file stays open until the
+     * delegation ends.
+     */
+    void close(MemoryHandle handle) throws AshlarException;
+
+    boolean tryWrite(MemoryFile file, long offset, ByteBuffer source) throws AshlarException;
+
+    void queueContent(MemoryFile file);
+
+    void handOver(Node node) throws AshlarException;
+
+    SharedHandle openShared(long inode, boolean writable) throws AshlarException;
+  }
+
+  private final Owner owner;
   private final Node node;
   private final boolean writable;
 
@@ -24,7 +45,7 @@ public final class MemoryHandle {
   volatile @Nullable SharedHandle shared;
   volatile @Nullable AshlarException failure;
 
-  MemoryHandle(WriteBack owner, MemoryFile file, boolean writable) {
+  MemoryHandle(Owner owner, MemoryFile file, boolean writable) {
     this.owner = owner;
     this.file = file;
     this.node = file.node;

@@ -62,6 +62,7 @@ public final class WriteBack {
   private final OpenFileTable files;
   private final boolean enabled;
   private final Mutex lock;
+  private final HandleOwner handleOwner = new HandleOwner();
   private volatile @Nullable Delegation delegation;
   private long usedNs;
   private long spaceCheckedNs;
@@ -107,7 +108,7 @@ public final class WriteBack {
   }
 
   /** Takes the lock, and makes sure that the cache is still valid. */
-  Mutex.Held enter() throws AshlarException {
+  private Mutex.Held enter() throws AshlarException {
     Delegation d = delegation;
     if (d != null && !d.isEmpty()) {
       lease.confirm();
@@ -247,7 +248,7 @@ public final class WriteBack {
         inode,
         (d, node) -> {
           if (node.content != null) {
-            return new MemoryHandle(this, node.content, writable);
+            return new MemoryHandle(handleOwner, node.content, writable);
           }
           if (writable && !node.attr.isDirectory()) {
             d.handOver(node);
@@ -305,7 +306,8 @@ public final class WriteBack {
         return null;
       }
       MemoryFile file = Objects.requireNonNull(delegation).tryOpenEmpty(node);
-      return new Created(node.attr, file == null ? null : new MemoryHandle(this, file, true));
+      return new Created(
+          node.attr, file == null ? null : new MemoryHandle(handleOwner, file, true));
     }
   }
 
@@ -520,37 +522,44 @@ public final class WriteBack {
     }
   }
 
-  // For MemoryHandle, which holds the lock.
+  private final class HandleOwner implements MemoryHandle.Owner {
+    @Override
+    public Mutex.Held enter() throws AshlarException {
+      return WriteBack.this.enter();
+    }
 
-  boolean tryWrite(MemoryFile file, long offset, ByteBuffer source) throws AshlarException {
-    OperationQueue queue = Objects.requireNonNull(delegation).queue;
-    queue.awaitRoom();
-    usedNs = world.nanoTime();
-    return !queue.isShortOfSpace() && file.tryWrite(offset, source, world);
-  }
+    @Override
+    public boolean tryWrite(MemoryFile file, long offset, ByteBuffer source)
+        throws AshlarException {
+      OperationQueue queue = Objects.requireNonNull(delegation).queue;
+      queue.awaitRoom();
+      usedNs = world.nanoTime();
+      return !queue.isShortOfSpace() && file.tryWrite(offset, source, world);
+    }
 
-  void queueContent(MemoryFile file) {
-    file.queueContent(Objects.requireNonNull(delegation).queue);
-  }
+    @Override
+    public void queueContent(MemoryFile file) {
+      file.queueContent(Objects.requireNonNull(delegation).queue);
+    }
 
-  void handOver(Node node) throws AshlarException {
-    Objects.requireNonNull(delegation).handOver(node);
-  }
+    @Override
+    public void handOver(Node node) throws AshlarException {
+      Objects.requireNonNull(delegation).handOver(node);
+    }
 
-  SharedHandle openShared(long inode, boolean writable) throws AshlarException {
-    return files.open(inode, writable);
-  }
+    @Override
+    public SharedHandle openShared(long inode, boolean writable) throws AshlarException {
+      return files.open(inode, writable);
+    }
 
-  /**
-   * Does not need the masters. If the lock is busy for too long, the file stays open until the
-   * delegation ends.
-   */
-  void close(MemoryHandle handle) throws AshlarException {
-    try (var _ = lock.lock(services.config().masterDeadline())) {
-      abandonIfFailed();
-      MemoryFile file = handle.file;
-      if (file != null) {
-        Objects.requireNonNull(delegation).close(file, handle);
+    @Override
+    public void close(MemoryHandle handle) throws AshlarException {
+      try (var _ = lock.lock(services.config().masterDeadline())) {
+        abandonIfFailed();
+        MemoryFile file = handle.file;
+        if (file != null) {
+          Objects.requireNonNull(delegation).close(file, handle);
+        }
       }
     }
   }

@@ -5,8 +5,8 @@ import dev.ashlar.client.internal.buffer.WriteBackMemory;
 import dev.ashlar.client.internal.buffer.WriteBuffer;
 import dev.ashlar.client.internal.read.ByteRange;
 import dev.ashlar.client.internal.read.Extent;
-import dev.ashlar.client.internal.stripe.ChunkUpload;
 import dev.ashlar.client.internal.stripe.ContentWriter;
+import dev.ashlar.client.internal.stripe.UploadedChunks;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.ExtentCommand.Reservation;
 import java.nio.ByteBuffer;
@@ -42,7 +42,7 @@ final class PendingChanges {
     private final WriteBuffer buffer;
     private long length;
     private long liveBytes;
-    private ChunkUpload.@Nullable Result staged;
+    private @Nullable UploadedChunks staged;
     private @Nullable CompletableFuture<Boolean> upload;
     private boolean inSnapshot;
 
@@ -76,7 +76,7 @@ final class PendingChanges {
 
   private final WriteBackMemory memory;
   private final int bufferBytes;
-  private final Consumer<ChunkUpload.Result> discard;
+  private final Consumer<UploadedChunks> discard;
   private final RangeMap<Change> changes = new RangeMap<>(this::removed);
   private final Set<Flush> flushes = new LinkedHashSet<>();
   private final Set<Flush> inMemory = new LinkedHashSet<>();
@@ -90,7 +90,7 @@ final class PendingChanges {
 
   /** No changes to a file of {@code size} bytes; {@code discard} receives overwritten uploads. */
   PendingChanges(
-      WriteBackMemory memory, int bufferBytes, long size, Consumer<ChunkUpload.Result> discard) {
+      WriteBackMemory memory, int bufferBytes, long size, Consumer<UploadedChunks> discard) {
     this.memory = memory;
     this.bufferBytes = bufferBytes;
     this.size = size;
@@ -224,7 +224,7 @@ final class PendingChanges {
   }
 
   /** Ends a claim; {@code result} is null if the upload failed. */
-  synchronized void uploadEnded(Flush flush, ChunkUpload.@Nullable Result result) {
+  synchronized void uploadEnded(Flush flush, @Nullable UploadedChunks result) {
     runningUpload(flush).complete(true);
     flush.upload = null;
     if (result != null) {
@@ -235,12 +235,12 @@ final class PendingChanges {
     dropIfUnused(flush);
   }
 
-  synchronized ChunkUpload.Result staged(Flush flush) {
+  synchronized UploadedChunks staged(Flush flush) {
     return Objects.requireNonNull(flush.staged);
   }
 
   /** Replaces the chunks of a flush, and discards the previous ones. */
-  synchronized void setStaged(Flush flush, ChunkUpload.@Nullable Result result) {
+  synchronized void setStaged(Flush flush, @Nullable UploadedChunks result) {
     if (flush.staged != null) {
       stagedChunks -= flush.staged.chunks().size();
       discard.accept(flush.staged);

@@ -15,6 +15,7 @@ import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.client.internal.stripe.ChunkAllocator;
 import dev.ashlar.client.internal.stripe.ChunkUpload;
+import dev.ashlar.client.internal.stripe.UploadedChunks;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
@@ -137,7 +138,7 @@ final class Publisher implements AutoCloseable {
     if (!pending.claimUpload(flush)) {
       return false;
     }
-    ChunkUpload.Result result = null;
+    UploadedChunks result = null;
     try {
       result = ChunkUpload.run(services, name, allocator, policy(), flush.length(), flush::writeTo);
       return true;
@@ -394,9 +395,8 @@ final class Publisher implements AutoCloseable {
   /** Copies a flush from its remaining blocks to new chunks. */
   private void rewrite(PendingChanges.Flush flush) throws AshlarException {
     ChunkUpload.Source copy =
-        pending
-            .staged(flush)
-            .readBack(services, "the unsynced writes to " + name, 0, flush.length());
+        ChunkUpload.readBack(
+            pending.staged(flush), services, "the unsynced writes to " + name, 0, flush.length());
     pending.setStaged(
         flush, ChunkUpload.run(services, name, allocator, policy(), flush.length(), copy));
   }

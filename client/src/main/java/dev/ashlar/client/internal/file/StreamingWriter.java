@@ -7,6 +7,8 @@ import dev.ashlar.client.internal.session.Names;
 import dev.ashlar.client.internal.stripe.ChunkUpload;
 import dev.ashlar.client.internal.stripe.ContentWriter;
 import dev.ashlar.client.internal.stripe.StagingFile;
+import dev.ashlar.client.internal.stripe.StreamChunks;
+import dev.ashlar.client.internal.stripe.UploadedChunks;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
@@ -54,7 +56,7 @@ public final class StreamingWriter implements AutoCloseable {
   private final String title;
   private final Name target;
   private final StagingFile staging;
-  private final ChunkUpload upload;
+  private final StreamChunks upload;
   private final ContentWriter stream;
 
   /** The most bytes that are written between two checks for sealed chunks. */
@@ -94,7 +96,7 @@ public final class StreamingWriter implements AutoCloseable {
             ? StagingFile.of(services, resumed.opened())
             : options.stage(services, options.expectedSize() != 0);
     try {
-      upload = new ChunkUpload(staging.allocator(), staging.policy(), options.expectedSize());
+      upload = new StreamChunks(staging.allocator(), staging.policy(), options.expectedSize());
       stepBytes = (part == null ? CHUNKS_PER_COMMIT : 1) * staging.policy().chunkBytes();
       stream = new ContentWriter(title, services, staging.policy(), upload);
     } catch (Throwable e) { // even for OutOfMemoryError, or the lease would be renewed forever
@@ -314,7 +316,7 @@ public final class StreamingWriter implements AutoCloseable {
     }
     committedBytes.addAndGet(sealed.stream().mapToLong(CommittedChunk::length).sum());
     CommitFiles.Leased leased = lease.target(ExtentCommand.LATEST, name != null);
-    ChunkUpload.Result chunks = upload.result(sealed);
+    UploadedChunks chunks = upload.result(sealed);
     for (int rewrites = 0; ; rewrites++) {
       CommitFiles.File file =
           new CommitFiles.File(
@@ -342,18 +344,17 @@ public final class StreamingWriter implements AutoCloseable {
    * Copies a chunk whose placement group has changed its disks, as it does when a host returns. The
    * caller may be unable to supply the bytes again.
    */
-  private ChunkUpload.Result rewrite(ChunkUpload.Result chunks, Extent rejected)
-      throws AshlarException {
+  private UploadedChunks rewrite(UploadedChunks chunks, Extent rejected) throws AshlarException {
     try {
       stream.awaitSent(); // the copy needs the memory of later chunks
-      ChunkUpload.Result copy =
+      UploadedChunks copy =
           ChunkUpload.run(
               services,
               title,
               staging.allocator(),
               staging.policy(),
               rejected.length(),
-              chunks.readBack(services, title, rejected.offset(), rejected.end()));
+              ChunkUpload.readBack(chunks, services, title, rejected.offset(), rejected.end()));
       staging.allocator().discard(rejected);
       return chunks.replacing(rejected, copy);
     } catch (AshlarException e) {

@@ -49,6 +49,7 @@ final class BlockStream {
   }
 
   private final ChunkWrite chunk;
+  private final ChunkContent content;
   private final int index;
   private final BlockPlace place;
   private final BlockKey key;
@@ -67,11 +68,12 @@ final class BlockStream {
   private @Nullable String failure;
   private boolean sealed;
 
-  BlockStream(ChunkWrite chunk, int index, BlockPlace place) {
+  BlockStream(ChunkWrite chunk, ChunkContent content, int index, BlockPlace place) {
     this.chunk = chunk;
+    this.content = content;
     this.index = index;
     this.place = place;
-    this.key = new BlockKey(chunk.place().chunk(), chunk.place().version(), index);
+    this.key = new BlockKey(content.place().chunk(), content.place().version(), index);
   }
 
   ChunkWrite chunk() {
@@ -121,12 +123,12 @@ final class BlockStream {
 
   /** Whether the block is sealed, has failed, or is empty. */
   boolean ended() {
-    return failure != null || sealed || (chunk.complete() && chunk.blockLength(index) == 0);
+    return failure != null || sealed || (content.complete() && content.blockLength(index) == 0);
   }
 
   /** CRC root of the block as written. */
   int root() {
-    return Checksums.root(crcs, crcs.length, chunk.blockLength(index));
+    return Checksums.root(crcs, crcs.length, content.blockLength(index));
   }
 
   /**
@@ -147,7 +149,7 @@ final class BlockStream {
     if (refused != null && (!inFlight.isEmpty() || nowNs - retryAtNs < 0)) {
       return null;
     }
-    List<StripeBatch> batches = chunk.batches();
+    List<StripeBatch> batches = content.batches();
     while (nextBatch < batches.size() && batches.get(nextBatch).length(index) == 0) {
       nextBatch++;
     }
@@ -156,7 +158,7 @@ final class BlockStream {
     if (nextBatch < batches.size()) {
       batch = batches.get(nextBatch++);
       request = write(batch);
-    } else if (chunk.complete()) {
+    } else if (content.complete()) {
       request = seal();
     } else {
       return null;
@@ -168,12 +170,13 @@ final class BlockStream {
 
   private ChunkRequest write(StripeBatch batch) {
     sealSent =
-        chunk.complete() && batch.blockOffset() + batch.length(index) == chunk.blockLength(index);
+        content.complete()
+            && batch.blockOffset() + batch.length(index) == content.blockLength(index);
     return new ChunkRequest.WriteBlock(
         key,
         place.disk(),
-        chunk.place().group(),
-        chunk.place().token(),
+        content.place().group(),
+        content.place().token(),
         0,
         0,
         batch.blockOffset(),
@@ -186,11 +189,11 @@ final class BlockStream {
     return new ChunkRequest.SealBlock(
         key,
         place.disk(),
-        chunk.place().group(),
-        chunk.place().token(),
+        content.place().group(),
+        content.place().token(),
         0,
         0,
-        chunk.blockLength(index));
+        content.blockLength(index));
   }
 
   /**
@@ -237,7 +240,7 @@ final class BlockStream {
   }
 
   private @Nullable String verifySeal(ChunkReply.Sealed s) {
-    long length = chunk.blockLength(index);
+    long length = content.blockLength(index);
     if (s.length() != length) {
       return "it sealed " + s.length() + " bytes of " + length;
     }

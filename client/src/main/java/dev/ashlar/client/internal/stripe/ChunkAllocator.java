@@ -182,7 +182,7 @@ public final class ChunkAllocator implements AutoCloseable {
     }
   }
 
-  /** Implements {@link ChunkUpload#findDetour}. */
+  /** Implements {@link StreamChunks#findDetour}. */
   @Nullable ChunkPlace allocateDetour(Policy policy, long failedGroup) throws AshlarException {
     ChunkPlace place = requestDetour(policy, failedGroup);
     // A disk that was slow a while ago is better than none.
@@ -288,10 +288,10 @@ public final class ChunkAllocator implements AutoCloseable {
   }
 
   public void discard(Extent uploaded) {
-    discard(ChunkUpload.slotOf(uploaded));
+    discard(UploadedChunks.slotOf(uploaded));
   }
 
-  public void discard(ChunkUpload.Result upload) {
+  public void discard(UploadedChunks upload) {
     upload.chunks().forEach(chunk -> discard(chunk.index()));
   }
 

@@ -58,7 +58,7 @@ final class ChunkSender implements AutoCloseable {
   private final String name;
   private final ClientServices services;
   private final Policy policy;
-  private final ChunkUpload places;
+  private final StreamChunks places;
   private final StripeCoder coder;
   private final WriteErrors errors;
   private final Mailbox<BlockStream.Send> mailbox;
@@ -69,7 +69,7 @@ final class ChunkSender implements AutoCloseable {
   private final List<ChunkWrite> abandoned = new ArrayList<>();
   private boolean restarting;
 
-  ChunkSender(String name, ClientServices services, Policy policy, ChunkUpload places) {
+  ChunkSender(String name, ClientServices services, Policy policy, StreamChunks places) {
     this.name = name;
     this.services = services;
     this.mailbox = new Mailbox<>(services.world());

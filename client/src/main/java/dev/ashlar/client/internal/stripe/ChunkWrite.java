@@ -1,6 +1,5 @@
 package dev.ashlar.client.internal.stripe;
 
-import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -29,10 +28,7 @@ final class ChunkWrite {
 
   private final Policy policy;
   private final List<BlockStream> streams = new ArrayList<>();
-  private final List<StripeBatch> batches = new ArrayList<>();
-  private ChunkPlace place;
-  private long length;
-  private boolean complete;
+  private final ChunkContent content;
   private int restarts;
   private boolean expired;
   private @Nullable String full;
@@ -47,13 +43,13 @@ final class ChunkWrite {
 
   ChunkWrite(Policy policy, ChunkPlace place) {
     this.policy = policy;
-    this.place = place;
+    this.content = new ChunkContent(policy, place);
     addStreams();
   }
 
   private void addStreams() {
     for (int i = 0; i < policy.width(); i++) {
-      BlockStream stream = new BlockStream(this, i, place.blocks().get(i));
+      BlockStream stream = new BlockStream(this, content, i, content.place().blocks().get(i));
       streams.add(stream);
       if (!stream.place().reachable()) {
         stream.fail("has no disk at present");
@@ -64,9 +60,7 @@ final class ChunkWrite {
 
   /** Starts over on another placement group. All batches must be added again. */
   void restart(ChunkPlace elsewhere) {
-    place = elsewhere;
-    length = 0;
-    complete = false;
+    content.restart(elsewhere);
     full = null;
     hasLeftOutSlowDisk = false;
     failuresConsidered = 0;
@@ -74,7 +68,6 @@ final class ChunkWrite {
     restarts += expired ? 0 : 1;
     expired = false;
     streams.clear();
-    batches.clear();
     addStreams();
   }
 
@@ -96,7 +89,7 @@ final class ChunkWrite {
   /** Protects all batches from eviction, to resend them. Returns false if any was evicted. */
   boolean reclaim() {
     boolean all = true;
-    for (StripeBatch batch : batches) {
+    for (StripeBatch batch : content.batches()) {
       all &= batch.reclaim();
     }
     return all;
@@ -104,8 +97,8 @@ final class ChunkWrite {
 
   /** Owns these batches again after a restart that sent none of them. */
   void retain(List<StripeBatch> unsent) {
-    batches.clear();
-    batches.addAll(unsent);
+    content.batches().clear();
+    content.batches().addAll(unsent);
   }
 
   /** Whether enough blocks are live to read the chunk back, though perhaps not to commit it. */
@@ -114,11 +107,11 @@ final class ChunkWrite {
   }
 
   ChunkPlace place() {
-    return place;
+    return content.place();
   }
 
   int index() {
-    return place.index();
+    return content.place().index();
   }
 
   List<BlockStream> streams() {
@@ -126,20 +119,20 @@ final class ChunkWrite {
   }
 
   List<StripeBatch> batches() {
-    return batches;
+    return content.batches();
   }
 
   /** The data bytes so far. */
   long length() {
-    return length;
+    return content.length();
   }
 
   boolean complete() {
-    return complete;
+    return content.complete();
   }
 
   long blockLength(int index) {
-    return BlockLayout.blockLength(policy, length, index);
+    return content.blockLength(index);
   }
 
   /** Drops disks that failed recently, as long as enough others are left. */
@@ -156,9 +149,7 @@ final class ChunkWrite {
 
   /** Adds encoded stripes. With {@code last}, the blocks are sealed after them. */
   void add(StripeBatch batch, boolean last) {
-    batches.add(batch);
-    length += batch.bytes();
-    complete = last;
+    content.add(batch, last);
     long mask = 0;
     for (BlockStream stream : streams) {
       stream.added(batch);
@@ -174,7 +165,7 @@ final class ChunkWrite {
 
   /** Marks the chunk as complete without adding data. */
   void finish() {
-    complete = true;
+    content.finish();
   }
 
   /** Records the message of a server that has no space. */
@@ -189,7 +180,7 @@ final class ChunkWrite {
 
   void fail(BlockStream stream, String reason) {
     stream.fail(reason);
-    for (StripeBatch batch : batches) {
+    for (StripeBatch batch : content.batches()) {
       batch.settled(stream.index());
     }
   }
@@ -198,7 +189,7 @@ final class ChunkWrite {
   private int liveBlocks() {
     int count = 0;
     for (BlockStream stream : streams) {
-      if (stream.failure() == null || (complete && blockLength(stream.index()) == 0)) {
+      if (stream.failure() == null || (content.complete() && blockLength(stream.index()) == 0)) {
         count++;
       }
     }
@@ -245,7 +236,7 @@ final class ChunkWrite {
 
   /** Whether every block is durable or has failed. */
   boolean ended() {
-    return complete && streams.stream().allMatch(BlockStream::ended);
+    return content.complete() && streams.stream().allMatch(BlockStream::ended);
   }
 
   /**
@@ -257,7 +248,7 @@ final class ChunkWrite {
    */
   @Nullable BlockStream laggingStream(long nowNs, ToLongFunction<BlockPlace> patienceNs) {
     boolean hasMargin = liveBlocks() > policy.minimumBlocks();
-    boolean readsBack = !hasMargin && !batches.stream().allMatch(StripeBatch::inMemory);
+    boolean readsBack = !hasMargin && !content.batches().stream().allMatch(StripeBatch::inMemory);
     long relocationNs =
         RELOCATION_LAG_NS << Math.min(restarts + (readsBack ? 1 : 0), MAX_DOUBLINGS);
     for (BlockStream stream : streams) {
@@ -277,7 +268,7 @@ final class ChunkWrite {
     for (BlockStream other : streams) {
       if (other != stream
           && other.failure() == null
-          && (!complete || blockLength(other.index()) > 0)) {
+          && (!content.complete() || blockLength(other.index()) > 0)) {
         alive++;
         if (other.progress() > stream.progress()) {
           peerLatenciesNs.add(other.tookNs());
@@ -309,19 +300,19 @@ final class ChunkWrite {
       }
     }
     return new CommittedChunk(
-        place.index(),
-        place.chunk(),
-        place.version(),
-        length,
-        place.group(),
-        place.groupEpoch(),
+        content.place().index(),
+        content.place().chunk(),
+        content.place().version(),
+        content.length(),
+        content.place().group(),
+        content.place().groupEpoch(),
         onMember,
         onReplacement,
         roots);
   }
 
   void free() {
-    batches.forEach(StripeBatch::free);
+    content.batches().forEach(StripeBatch::free);
   }
 
   /** Describes the failed blocks, for an error message. */

@@ -36,7 +36,7 @@ public final class ContentWriter implements AutoCloseable {
 
   private final String name;
   private final Policy policy;
-  private final ChunkUpload places;
+  private final StreamChunks places;
   private final StripeCoder coder;
   private final ChunkSender sender;
   private final int largestBatch;
@@ -50,7 +50,7 @@ public final class ContentWriter implements AutoCloseable {
    *
    * @param name the file's name, for messages
    */
-  public ContentWriter(String name, ClientServices services, Policy policy, ChunkUpload places)
+  public ContentWriter(String name, ClientServices services, Policy policy, StreamChunks places)
       throws AshlarException {
     long memory = services.config().memoryBytes();
     long stripe = (long) policy.width() * policy.cellBytes();
@@ -339,7 +339,7 @@ public final class ContentWriter implements AutoCloseable {
         new Extent(
             0,
             length,
-            new StoredChunk(policy, ChunkUpload.forReader(rest.place(), rest.committed()), false),
+            new StoredChunk(policy, StreamChunks.forReader(rest.place(), rest.committed()), false),
             0);
     try (ContentStream stream = new ContentStream(services, _ -> whole, name, 0, length, length)) {
       while (stream.position() < length) {
