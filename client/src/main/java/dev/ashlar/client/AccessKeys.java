@@ -1,8 +1,8 @@
 package dev.ashlar.client;
 
 import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.previous.LevelGates;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.message.ObjectCommand;
@@ -40,7 +40,7 @@ public final class AccessKeys {
    */
   public Created create(String name, List<String> buckets, boolean readOnly)
       throws AshlarException {
-    boolean noBypass = services.level().atLeast(FeatureLevel.GOVERNANCE_RIGHT);
+    boolean noBypass = LevelGates.canDenyBypass(services.level().current());
     return create(name, buckets, readOnly, new KeyLimits("", false, 0, "", noBypass));
   }
 
@@ -56,9 +56,7 @@ public final class AccessKeys {
   /** Creates a key with a given id and secret. Fails with EXISTS if its name or id is taken. */
   public Created add(AccessKey key, String secret, KeyLimits limits) throws AshlarException {
     if (limits.noBypass()) {
-      services
-          .level()
-          .require(FeatureLevel.GOVERNANCE_RIGHT, "A key that cannot bypass governance mode");
+      LevelGates.requireDenyBypass(services.level().current());
     }
     ObjectCommand.CreateAccessKey create = new ObjectCommand.CreateAccessKey(key, secret);
     services

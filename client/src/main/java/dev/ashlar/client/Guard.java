@@ -90,7 +90,7 @@ public final class Guard {
 
   /** Runs the steps under the conditions, and returns their result. */
   public <T, E extends IOException> T call(Call<T, E> steps) throws E {
-    return services.masters().guards().call(conditions, services.level(), steps::run);
+    return services.masters().guards().call(conditions, steps::run);
   }
 
   /** Runs the steps under the conditions. */

@@ -3,9 +3,9 @@ package dev.ashlar.client;
 import dev.ashlar.client.internal.file.FileCloner;
 import dev.ashlar.client.internal.file.PutOptions;
 import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.previous.LevelGates;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.ClockReading;
@@ -237,7 +237,7 @@ public final class ObjectVersions {
       Preparation preparation)
       throws AshlarException {
     CommitOptions details = CommitOptions.DEFAULT.withXattr(Acl.ACCESS, access.toBytes());
-    if (services.level().recentlyAtLeast(FeatureLevel.VERSIONED_FILE_COMMANDS)) {
+    if (LevelGates.settlesRestoredFiles(services.level().recent())) {
       details = details.withXattr(ObjectCommand.RESTORED, new byte[0]);
     }
     PutOptions at = options.at(parent, List.of(), name);
@@ -251,16 +251,16 @@ public final class ObjectVersions {
 
   /** See {@link ObjectCommand.SettleRestored}. Below feature level 8 it does nothing. */
   public void settleRestored(long inode) throws AshlarException {
-    if (services.level().recentlyAtLeast(FeatureLevel.VERSIONED_FILE_COMMANDS)) {
+    if (LevelGates.settlesRestoredFiles(services.level().recent())) {
       run(new ObjectCommand.SettleRestored(inode));
     }
   }
 
   /** See {@link ObjectCommand.HideVersion}. Below feature level 8 it adds no delete marker. */
   public ObjectReply.Placed hide(long inode) throws AshlarException {
-    return services.level().recentlyAtLeast(FeatureLevel.VERSIONED_FILE_COMMANDS)
-        ? services.masters().submit(new ObjectCommand.HideVersion(inode), ObjectReply.Placed.class)
-        : move(inode, 0);
+    return services
+        .masters()
+        .submit(LevelGates.hideVersion(services.level().recent(), inode), ObjectReply.Placed.class);
   }
 
   /** See {@link ObjectCommand.MoveVersion}. */

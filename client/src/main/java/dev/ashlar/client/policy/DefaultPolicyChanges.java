@@ -2,9 +2,9 @@ package dev.ashlar.client.policy;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.CommitOptions;
+import dev.ashlar.client.previous.LevelGates;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.OutgrownPolicies;
 import dev.ashlar.protocol.message.Attr;
@@ -19,7 +19,7 @@ public record DefaultPolicyChanges(AshlarFileSystem fs) {
    * @param chosen the policy that the user has asked for, or empty
    */
   public CommitOptions withChoice(CommitOptions options, String chosen) throws AshlarException {
-    return chosen.isEmpty() || fs.featureLevel() < FeatureLevel.CHOSEN_POLICIES
+    return chosen.isEmpty() || !LevelGates.recordsChosenPolicies(fs.featureLevel())
         ? options
         : options.withXattr(OutgrownPolicies.CHOSEN_XATTR, new byte[] {1});
   }

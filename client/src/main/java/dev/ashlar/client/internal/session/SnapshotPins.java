@@ -1,10 +1,10 @@
 package dev.ashlar.client.internal.session;
 
+import dev.ashlar.client.previous.PreviousMasters;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.SnapshotIds;
-import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -25,14 +25,14 @@ public final class SnapshotPins {
   /** Ids only grow, so a slot's snapshot is the expected one if its id is below a limit. */
   private record Pin(int slot, long limit) {}
 
-  private final MasterClient masters;
+  private final MasterConnection connection;
   private final List<Pin> pins = new CopyOnWriteArrayList<>();
 
   /** The limit of all slots. */
   private volatile long limit = Long.MAX_VALUE;
 
-  SnapshotPins(MasterClient masters) {
-    this.masters = masters;
+  SnapshotPins(MasterConnection connection) {
+    this.connection = connection;
   }
 
   /** Pins one snapshot. Returns the action that ends the pin. */
@@ -85,11 +85,10 @@ public final class SnapshotPins {
     }
   }
 
-  /** Returns null if the masters are too old to tell. */
+  /** Returns null if the masters cannot tell. */
   private TreeReply.@Nullable Slot owner(int slot) throws AshlarException {
-    return Calls.orNull(
-        () -> masters.query(new TreeRequest.GetSlot(slot), TreeReply.Slot.class),
-        ErrorCode.UNSUPPORTED_VERSION);
+    return PreviousMasters.slotOrNull(
+        () -> new Attempts(connection).run(new TreeRequest.GetSlot(slot), TreeReply.Slot.class));
   }
 
   /** The inodes that a query reads. A given version of a file is the same in every snapshot. */
