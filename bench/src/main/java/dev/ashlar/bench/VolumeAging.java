@@ -61,7 +61,8 @@ final class VolumeAging {
     long startNs = System.nanoTime();
     costs.awaitRest(REST);
     double restSeconds = ScaleCase.secondsSince(startNs) - REST.toSeconds();
-    double restedMib = usedMib() - fs.usage(volumes.identity(PLAIN)).usage().allocatedBytes() / MIB;
+    double restedMib =
+        usedMib() - fs.internal().usage(volumes.identity(PLAIN)).usage().allocatedBytes() / MIB;
     out.accept(space("space-peak", maxDistinctMib, peakMib));
     out.accept(space("space-at-rest", distinctMib(), restedMib).with("after-s", restSeconds));
 

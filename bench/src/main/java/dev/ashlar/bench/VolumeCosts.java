@@ -61,7 +61,8 @@ record VolumeCosts(AshlarFileSystem fs) {
   long extents() throws IOException {
     long extents = 0;
     for (long inode : files().stream().map(file -> file.attr().inode()).distinct().toList()) {
-      extents += Calls.orElse(() -> fs.usage(inode).usage().extents(), 0L, ErrorCode.NOT_FOUND);
+      extents +=
+          Calls.orElse(() -> fs.internal().usage(inode).usage().extents(), 0L, ErrorCode.NOT_FOUND);
     }
     return extents;
   }

@@ -2,60 +2,29 @@ package dev.ashlar.client;
 
 import dev.ashlar.client.internal.batch.PackWriter;
 import dev.ashlar.client.internal.batch.SmallFileCommitter;
-import dev.ashlar.client.internal.buffer.BufferPool;
-import dev.ashlar.client.internal.buffer.CacheBudget;
-import dev.ashlar.client.internal.buffer.MemoryBudget;
-import dev.ashlar.client.internal.buffer.WriteBackMemory;
 import dev.ashlar.client.internal.compact.Reencoder;
 import dev.ashlar.client.internal.compact.WriterThrottle;
-import dev.ashlar.client.internal.file.FileCloner;
 import dev.ashlar.client.internal.file.MutableFile;
-import dev.ashlar.client.internal.file.PutOptions;
 import dev.ashlar.client.internal.file.SetIdBits;
 import dev.ashlar.client.internal.read.CommittedFile;
 import dev.ashlar.client.internal.read.Ranges;
 import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.ClientSettings;
-import dev.ashlar.client.internal.session.CodeCache;
-import dev.ashlar.client.internal.session.Counters;
 import dev.ashlar.client.internal.session.DirectoryCursor;
-import dev.ashlar.client.internal.session.HedgeBudget;
-import dev.ashlar.client.internal.session.Interner;
-import dev.ashlar.client.internal.session.KeepAlive;
 import dev.ashlar.client.internal.session.MasterClient;
-import dev.ashlar.client.internal.session.MasterFeed;
-import dev.ashlar.client.internal.session.ReportedSlices;
-import dev.ashlar.client.internal.session.ServerHealth;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.FileNames;
-import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.access.RevocationFeed;
-import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.CommittedRequest;
-import dev.ashlar.protocol.message.ExtentCommand;
-import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
-import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.message.SecurityRequest;
-import dev.ashlar.protocol.rpc.LeaderFinder;
-import dev.ashlar.protocol.rpc.Role;
-import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcSender;
 import dev.ashlar.protocol.security.Credentials;
-import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
@@ -68,47 +37,47 @@ import org.jspecify.annotations.Nullable;
 /**
  * A client of one cluster, with the operations of a file system. Files and directories are
  * identified by inode; {@link #resolve} finds the inode of a path, and the root directory is {@link
- * Attr#ROOT}. Administration is behind {@link #admin}.
+ * Attr#ROOT}. {@code AshlarFiles} is simpler for a program that works with paths.
+ *
+ * <p>The methods form these groups, in this order:
+ *
+ * <ul>
+ *   <li><b>Names:</b> {@link #lookup}, {@link #mkdir}, {@link #rename}, {@link #unlink}, {@link
+ *       #list} and their relatives. Each change is atomic and durable when the call returns.
+ *   <li><b>Whole files:</b> {@link #stage} writes a file that appears only at its commit, and
+ *       {@link #reader} reads one version of a file, even if the file changes meanwhile.
+ *   <li><b>Files that change in place:</b> {@link #create} and {@link #open} return a handle for
+ *       {@link #write}, {@link #fsync} and {@link #release}. A file has one writer at a time.
+ *   <li><b>Clones and policies:</b> {@link #cloneFile} shares data instead of copying it, and
+ *       {@link #setPolicy} changes the erasure code of a file.
+ *   <li><b>Attributes:</b> {@link #getattr}, {@link #setattr} and the extended attributes.
+ *   <li><b>The cluster:</b> {@link #snapshots}, {@link #quotas} and {@link #admin} each return an
+ *       object for their subject.
+ * </ul>
  *
  * <p>Thread-safe. Every call blocks the calling thread, which may be virtual, and has a deadline.
  */
 public final class AshlarFileSystem implements AutoCloseable {
-  private static final Duration KEEP_ALIVE = Duration.ofSeconds(3);
-  private static final long DEFAULT_EXTENT_CACHE_BYTES = 24L << 20;
-
+  private final ClientConnection connection;
   private final ClientServices services;
   private final ClientSettings config;
   private final MasterClient masters;
   private final WriterThrottle throttle;
   private final SmallFileCommitter smallFiles;
+  private final NewFiles newFiles;
   private final ClusterAdmin admin;
-  private final RevocationFeed revocations;
-  private final MasterFeed masterFeed;
   private final @Nullable Credentials credentials;
 
-  /** Empty if the caller owns the network. */
-  private final List<RpcClient> connections;
-
-  private AshlarFileSystem(
-      ClientServices services, @Nullable Credentials credentials, List<RpcClient> connections) {
-    this.connections = connections;
+  private AshlarFileSystem(ClientConnection connection, @Nullable Credentials credentials) {
+    this.connection = connection;
     this.credentials = credentials;
-    this.services = services;
+    this.services = connection.services();
     this.config = services.config();
     this.masters = services.masters();
-    this.masterFeed = new MasterFeed(masters);
-    this.admin = new ClusterAdmin(services, masterFeed, credentials);
+    this.admin = new ClusterAdmin(services, connection.masterFeed(), credentials);
     this.throttle = new WriterThrottle(services);
     this.smallFiles = new SmallFileCommitter(services, () -> new PackWriter(services));
-    this.revocations =
-        new RevocationFeed(
-            credentials,
-            request -> services.masters().query(request, SecurityReply.Revocations.class),
-            services.world());
-    revocations.start();
-    if (!connections.isEmpty()) {
-      masterFeed.start();
-    }
+    this.newFiles = new NewFiles(services, smallFiles, credentials);
   }
 
   /**
@@ -127,12 +96,7 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   public static AshlarFileSystem connect(ClientConfig config, @Nullable Credentials credentials)
       throws AshlarException {
-    RpcClient toMasters = new RpcClient("client-to-master", Role.MASTER, credentials);
-    RpcClient toServers = new RpcClient("client-to-chunk-server", Role.CHUNK_SERVER, credentials);
-    ClientServices services =
-        services(
-            config.withOwnerOf(credentials), RealWorld.INSTANCE, hostName(), toMasters, toServers);
-    return new AshlarFileSystem(services, credentials, List.of(toMasters, toServers));
+    return new AshlarFileSystem(ClientConnection.open(config, credentials), credentials);
   }
 
   /**
@@ -142,39 +106,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   public static AshlarFileSystem connect(
       ClientConfig config, World world, RpcSender toMasters, RpcSender toServers)
       throws AshlarException {
-    return new AshlarFileSystem(
-        services(config, world, "client", toMasters, toServers), null, List.of());
-  }
-
-  private static ClientServices services(
-      ClientConfig config, World world, String host, RpcSender toMasters, RpcSender toServers)
-      throws AshlarException {
-    MasterClient masters =
-        new MasterClient(
-            world,
-            toMasters,
-            new LeaderFinder(config.masters(), config.candidates()),
-            config.masterDeadline(),
-            config.masterTry(),
-            host);
-    ServerHealth readHealth = new ServerHealth(world::nanoTime);
-    return new ClientServices(
-        config.settings(),
-        world,
-        masters,
-        toServers,
-        new BufferPool(config.memoryBytes()),
-        new WriteBackMemory(config.memoryBytes()),
-        new MemoryBudget(config.memoryBytes()),
-        new CacheBudget(DEFAULT_EXTENT_CACHE_BYTES, world::nanoTime),
-        new Interner(),
-        new CodeCache(),
-        readHealth,
-        new ServerHealth(world::nanoTime),
-        new HedgeBudget(config.hedgeShare()),
-        new ReportedSlices(),
-        new KeepAlive(world, masters, KEEP_ALIVE, readHealth),
-        new Counters());
+    return new AshlarFileSystem(ClientConnection.open(config, world, toMasters, toServers), null);
   }
 
   /** The credentials of this client; null without TLS. */
@@ -182,15 +114,7 @@ public final class AshlarFileSystem implements AutoCloseable {
     return credentials;
   }
 
-  private static String hostName() {
-    try {
-      return InetAddress.getLocalHost().getHostName();
-    } catch (UnknownHostException e) {
-      return "unknown";
-    }
-  }
-
-  // Namespace.
+  // Names.
 
   /** Resolves an absolute path, following all symbolic links. */
   public MasterReply.Resolved resolve(String path) throws AshlarException {
@@ -214,42 +138,7 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** Creates a directory and its missing parents. Existing directories are not an error. */
   public Attr mkdirs(String path, int mode) throws AshlarException {
-    Deque<String> missing = new ArrayDeque<>();
-    String known = Paths.normalize(path);
-    while (true) {
-      try {
-        Attr attr = resolve(known).attr();
-        if (!attr.isDirectory()) {
-          throw new AshlarException(
-              ErrorCode.NOT_DIRECTORY, known + " is not a directory: " + path + " cannot be made");
-        }
-        return mkdirs(attr, missing, mode);
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.NOT_FOUND || known.equals("/")) {
-          throw e;
-        }
-        missing.push(Paths.name(known));
-        known = Paths.parent(known);
-      }
-    }
-  }
-
-  private Attr mkdirs(Attr existing, Deque<String> names, int mode) throws AshlarException {
-    Attr at = existing;
-    for (String name : names) {
-      try {
-        at = mkdir(at.inode(), name, mode);
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.EXISTS) {
-          throw e;
-        }
-        at = lookup(at.inode(), name); // another client created it first
-        if (!at.isDirectory()) {
-          throw e;
-        }
-      }
-    }
-    return at;
+    return new MissingDirectories(services).create(path, mode);
   }
 
   /** Removes a name that is not a directory. The file is deleted with its last name. */
@@ -298,17 +187,6 @@ public final class AshlarFileSystem implements AutoCloseable {
   }
 
   /**
-   * Like {@link #readdir}, but shows files as of their last commit, which does not interrupt their
-   * journals.
-   */
-  public MasterReply.Entries readdirCommitted(long inode, String after, int limit)
-      throws AshlarException {
-    return masters.query(
-        new CommittedRequest.CommittedReadDir(new MasterRequest.ReadDir(inode, after, limit)),
-        MasterReply.Entries.class);
-  }
-
-  /**
    * All entries of a directory, fetched page by page; {@code hasNext} throws UncheckedIOException.
    */
   public Iterator<MasterReply.Entry> list(long inode) {
@@ -322,62 +200,24 @@ public final class AshlarFileSystem implements AutoCloseable {
         false);
   }
 
-  /** A guard without conditions, from which others are derived. */
+  /** A guard without conditions. Conditions added to it tie changes to the objects seen before. */
   public Guard guard() {
     return new Guard(services, List.of());
   }
 
-  // Content.
+  // Whole files.
 
   /**
    * Starts a new file at an absolute path. A bad name, a missing directory and a target that cannot
    * be replaced are refused before any data is sent.
    */
   public FileWriter stage(String path, StageOptions options) throws AshlarException {
-    String name = Paths.name(path);
-    FileNames.check(name);
-    MasterReply.Resolved existing = Calls.orNull(() -> resolve(path, false), ErrorCode.NOT_FOUND);
-    if (existing != null) {
-      if (existing.attr().isDirectory()) {
-        throw new AshlarException(ErrorCode.IS_DIRECTORY, path + ": is a directory");
-      }
-      if (!options.replace()) {
-        throw new AshlarException(ErrorCode.EXISTS, path + ": already exists");
-      }
-    }
-    return stage(resolve(Paths.parent(path)).attr().inode(), name, options);
+    return newFiles.stage(path, options);
   }
 
   /** Starts a new file, which is invisible until it is committed. */
   public FileWriter stage(long parent, String name, StageOptions options) throws AshlarException {
-    FileNames.check(name);
-    return stage(options.at(parent, List.of(), name), options);
-  }
-
-  /**
-   * Like {@link #stage(long, String, StageOptions)}, but an interrupted upload can be resumed: the
-   * writer's size tells where to go on. The masters keep what it has written for two days. Under a
-   * quota they keep it for an hour, and in a nearly full cluster not at all.
-   *
-   * @param source identifies the content in up to 64 characters. A part of any other is dropped
-   * @param fences whether to take the part from a writer whose lease has not yet ended
-   */
-  public FileWriter stageResumable(
-      long parent, String name, StageOptions options, String source, boolean fences)
-      throws AshlarException {
-    FileNames.check(name);
-    PutOptions put = options.at(parent, List.of(), name);
-    ExtentCommand.ResumePart resume =
-        new ExtentCommand.ResumePart(parent, name, source, services().config().uid(), fences);
-    return stage(
-        new PutOptions(put.name(), put.mode(), put.policy(), put.expectedSize(), resume), options);
-  }
-
-  /** Drops what an interrupted {@link #stageResumable} has written. */
-  public void discardPart(long parent, String name) throws AshlarException {
-    services()
-        .masters()
-        .run(new ExtentCommand.ResumePart(parent, name, "", services().config().uid(), false));
+    return newFiles.stage(parent, name, options);
   }
 
   /**
@@ -387,11 +227,7 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   public FileWriter stageBelow(long directory, String path, StageOptions options)
       throws AshlarException {
-    return stage(options.below(directory, path), options);
-  }
-
-  private FileWriter stage(PutOptions put, StageOptions options) throws AshlarException {
-    return new NewFileWriter(this, put, () -> options.commitTimeNs(services.world()));
+    return newFiles.stage(options.below(directory, path), options);
   }
 
   /** Opens the current version of a file for reading. */
@@ -411,6 +247,8 @@ public final class AshlarFileSystem implements AutoCloseable {
   public FileReader reader(String path, boolean followLast) throws AshlarException {
     return new PinnedFileReader(StripedReader.open(services, path, followLast));
   }
+
+  // Files that change in place.
 
   /**
    * Creates an empty file without opening it. This takes one Raft entry, where {@link #create} and
@@ -538,6 +376,8 @@ public final class AshlarFileSystem implements AutoCloseable {
     return DataRange.copyOf(handle.file().dataRanges(offset, length, limit));
   }
 
+  // Clones and policies.
+
   /**
    * Syncs the target, then atomically makes a range of it share the committed data and holes of the
    * source, which may be the same file. After TIMEOUT the target must be opened again.
@@ -564,13 +404,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   public Attr cloneFile(
       long sourceInode, long parent, String name, StageOptions options, CommitOptions details)
       throws AshlarException {
-    PutOptions at = options.at(parent, List.of(), name);
-    return FileCloner.cloneFile(
-        services,
-        sourceInode,
-        new PutOptions(details.applyTo(at.name()), at.mode(), at.policy(), at.expectedSize()),
-        () -> options.commitTimeNs(services.world()),
-        staged -> NewFileWriter.offerTo(this, staged, details.owner()));
+    return newFiles.cloneFile(sourceInode, parent, name, options, details);
   }
 
   /**
@@ -584,14 +418,7 @@ public final class AshlarFileSystem implements AutoCloseable {
       StageOptions options,
       CommitOptions commit)
       throws AshlarException {
-    PutOptions put = options.below(directory, path);
-    return FileCloner.compose(
-        services,
-        ranges.stream()
-            .map(range -> new FileCloner.Source(range.file(), range.offset(), range.length()))
-            .toList(),
-        new PutOptions(commit.applyTo(put.name()), put.mode(), put.policy(), put.expectedSize()),
-        () -> options.commitTimeNs(services.world()));
+    return newFiles.compose(ranges, directory, path, options, commit);
   }
 
   /** Sets a file's policy. Its data follows in the background, or with {@link #reencode}. */
@@ -614,27 +441,12 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** The committed bytes of a file that are not holes, without parity. */
   public long allocatedBytes(long inode) throws AshlarException {
-    return usage(inode).usage().allocatedBytes();
-  }
-
-  /** The totals of a file's extent map, and the host that is writing it. */
-  public ExtentReply.FileUsage usage(long inode) throws AshlarException {
-    return masters.usage(inode);
+    return masters.usage(inode).usage().allocatedBytes();
   }
 
   /** The host of the client that has a file open for writing, if any. */
   public Optional<String> leaseHolder(long inode) throws AshlarException {
-    return Optional.ofNullable(usage(inode).writer());
-  }
-
-  /** The cluster's {@link FeatureLevel}, or the highest that this client knows if that is lower. */
-  public int featureLevel() throws AshlarException {
-    return services.level().current();
-  }
-
-  /** One page of a file's extent map, for diagnostics. */
-  public ExtentReply.Extents extents(ExtentRequest.GetExtents request) throws AshlarException {
-    return masters.query(request, ExtentReply.Extents.class);
+    return Optional.ofNullable(masters.usage(inode).writer());
   }
 
   // Attributes.
@@ -687,14 +499,19 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   // The cluster.
 
+  /** The cluster's {@link FeatureLevel}, or the highest that this client knows if that is lower. */
+  public int featureLevel() throws AshlarException {
+    return services.level().current();
+  }
+
   /** Monitors and administers the cluster, through this client's connection. */
   public ClusterAdmin admin() {
     return admin;
   }
 
-  /** For Ashlar's own programs. */
+  /** The operations for Ashlar's own gateways and jobs. They may change in any release. */
   public InternalOperations internal() {
-    return new InternalOperations(services);
+    return new InternalOperations(services, newFiles);
   }
 
   /** Takes, lists, compares and removes the snapshots of directories. */
@@ -767,10 +584,6 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** Closes the session. Leases are released, and uncommitted changes are dropped. */
   @Override
   public void close() {
-    masterFeed.close();
-    revocations.close();
-    services.keepAlive().close();
-    masters.close();
-    connections.forEach(RpcClient::close);
+    connection.close();
   }
 }

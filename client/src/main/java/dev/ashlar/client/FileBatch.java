@@ -118,6 +118,7 @@ public final class FileBatch {
       throw failure;
     }
     PutOptions options = new PutOptions(file.name, mode, "", file.content.length);
-    return NewFileWriter.writeAlone(fs, options, packed.content(), file.modifiedNs, null);
+    return NewFileWriter.writeAlone(
+        fs.services(), options, packed.content(), file.modifiedNs, null);
   }
 }

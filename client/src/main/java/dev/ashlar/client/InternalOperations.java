@@ -1,13 +1,20 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.file.PutOptions;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.SessionChannel;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommandChannel;
+import dev.ashlar.protocol.message.CommittedRequest;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
 import java.time.Duration;
+import java.util.List;
 import java.util.OptionalLong;
 
 /**
@@ -16,8 +23,10 @@ import java.util.OptionalLong;
  */
 public final class InternalOperations {
   private final ClientServices services;
+  private final NewFiles newFiles;
 
-  InternalOperations(ClientServices services) {
+  InternalOperations(ClientServices services, NewFiles newFiles) {
+    this.newFiles = newFiles;
     this.services = services;
   }
 
@@ -83,5 +92,54 @@ public final class InternalOperations {
    */
   public void limitOutageWait(Duration limit) {
     services.masters().limitOutageWait(limit);
+  }
+
+  /**
+   * Like {@code AshlarFileSystem.stage}, but an interrupted upload can be resumed: the writer's
+   * size tells where to go on. The masters keep what it has written for two days. Under a quota
+   * they keep it for an hour, and in a nearly full cluster not at all.
+   *
+   * @param source identifies the content in up to 64 characters. A part of any other is dropped
+   * @param fences whether to take the part from a writer whose lease has not yet ended
+   */
+  public FileWriter stageResumable(
+      long parent, String name, StageOptions options, String source, boolean fences)
+      throws AshlarException {
+    FileNames.check(name);
+    PutOptions put = options.at(parent, List.of(), name);
+    ExtentCommand.ResumePart resume =
+        new ExtentCommand.ResumePart(parent, name, source, services.config().uid(), fences);
+    return newFiles.stage(
+        new PutOptions(put.name(), put.mode(), put.policy(), put.expectedSize(), resume), options);
+  }
+
+  /** Drops what an interrupted {@link #stageResumable} has written. */
+  public void discardPart(long parent, String name) throws AshlarException {
+    services
+        .masters()
+        .run(new ExtentCommand.ResumePart(parent, name, "", services.config().uid(), false));
+  }
+
+  /**
+   * Like {@code AshlarFileSystem.readdir}, but shows files as of their last commit, which does not
+   * interrupt their journals.
+   */
+  public MasterReply.Entries readdirCommitted(long inode, String after, int limit)
+      throws AshlarException {
+    return services
+        .masters()
+        .query(
+            new CommittedRequest.CommittedReadDir(new MasterRequest.ReadDir(inode, after, limit)),
+            MasterReply.Entries.class);
+  }
+
+  /** The totals of a file's extent map, and the host that is writing it. */
+  public ExtentReply.FileUsage usage(long inode) throws AshlarException {
+    return services.masters().usage(inode);
+  }
+
+  /** One page of a file's extent map, for diagnostics. */
+  public ExtentReply.Extents extents(ExtentRequest.GetExtents request) throws AshlarException {
+    return services.masters().query(request, ExtentReply.Extents.class);
   }
 }

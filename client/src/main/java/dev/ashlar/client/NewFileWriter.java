@@ -5,6 +5,7 @@ import dev.ashlar.client.internal.batch.SmallFileCommitter;
 import dev.ashlar.client.internal.file.PutOptions;
 import dev.ashlar.client.internal.file.StreamingWriter;
 import dev.ashlar.client.internal.read.Ranges;
+import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.ClientSettings;
 import dev.ashlar.client.internal.session.Names;
 import dev.ashlar.protocol.AshlarException;
@@ -14,6 +15,8 @@ import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
@@ -34,7 +37,9 @@ final class NewFileWriter implements FileWriter {
 
   private static final int MAX_ATTEMPTS = 3;
 
-  private final AshlarFileSystem fs;
+  private final ClientServices services;
+  private final SmallFileCommitter smallFiles;
+  private final @Nullable Credentials credentials;
   private final PutOptions options;
   private final LongSupplier modifiedNs;
   private final int maxBufferedBytes;
@@ -44,16 +49,23 @@ final class NewFileWriter implements FileWriter {
   private boolean committed;
   private @Nullable Throwable failure;
 
-  NewFileWriter(AshlarFileSystem fs, PutOptions options, LongSupplier modifiedNs)
+  NewFileWriter(
+      ClientServices services,
+      SmallFileCommitter smallFiles,
+      @Nullable Credentials credentials,
+      PutOptions options,
+      LongSupplier modifiedNs)
       throws AshlarException {
-    this.fs = fs;
+    this.services = services;
+    this.smallFiles = smallFiles;
+    this.credentials = credentials;
     this.options = options;
     this.modifiedNs = modifiedNs;
-    maxBufferedBytes = fs.services().config().packBytes();
+    maxBufferedBytes = services.config().packBytes();
     if (maxBufferedBytes == 0
         || options.resume() != null
         || options.expectedSize() > maxBufferedBytes) {
-      stream = new StreamingWriter(fs.services(), options);
+      stream = new StreamingWriter(services, options);
     } else {
       // One extra byte lets a read detect the end of the source, or that the file is too large.
       ensureCapacity(
@@ -136,7 +148,7 @@ final class NewFileWriter implements FileWriter {
   /** Switches to streaming, if that has not happened yet. */
   private StreamingWriter streaming() throws AshlarException {
     if (stream == null) {
-      stream = new StreamingWriter(fs.services(), options);
+      stream = new StreamingWriter(services, options);
       stream.write(buffered.flip());
       buffered = ByteBuffer.allocate(0);
     }
@@ -162,7 +174,7 @@ final class NewFileWriter implements FileWriter {
       Owner owner = details.owner();
       Attr attr =
           stream != null
-              ? commit(fs, stream, name, timeNs, owner)
+              ? commit(services, stream, name, timeNs, owner)
               : commitBuffered(name, timeNs, owner);
       committed = true;
       return attr;
@@ -172,18 +184,18 @@ final class NewFileWriter implements FileWriter {
   }
 
   private static Attr commit(
-      AshlarFileSystem fs,
+      ClientServices services,
       StreamingWriter stream,
       CommitFiles.Name name,
       long timeNs,
       @Nullable Owner owner)
       throws AshlarException {
-    offerTo(fs, stream.staged(), owner);
+    offerTo(services, stream.staged(), owner);
     return stream.commit(name, timeNs);
   }
 
   /** Gives a file without a name its owner, or else the group, if the credentials allow it. */
-  static void offerTo(AshlarFileSystem fs, Attr staged, @Nullable Owner owner)
+  static void offerTo(ClientServices services, Attr staged, @Nullable Owner owner)
       throws AshlarException {
     if (owner == null) {
       return;
@@ -193,9 +205,13 @@ final class NewFileWriter implements FileWriter {
         owner.uid() != -1
             && owner.uid() != staged.uid()
             && Calls.attempt(
-                () -> fs.setattr(staged.inode(), group.uid(owner.uid())), ErrorCode.PERMISSION);
+                () -> services.masters().change(group.uid(owner.uid()).toCommand(staged.inode())),
+                ErrorCode.PERMISSION);
     if (!given && owner.gid() != staged.gid()) {
-      var _ = Calls.attempt(() -> fs.setattr(staged.inode(), group), ErrorCode.PERMISSION);
+      var _ =
+          Calls.attempt(
+              () -> services.masters().change(group.toCommand(staged.inode())),
+              ErrorCode.PERMISSION);
     }
   }
 
@@ -207,12 +223,16 @@ final class NewFileWriter implements FileWriter {
     if (owner == null) {
       return false;
     }
-    Credentials credentials = fs.credentials();
     Caller user = credentials == null ? null : Caller.of(credentials.identity());
     int named = user == null || user.uid() == 0 ? owner.gid() : user.gid();
-    return fs.smallFiles().groups().in(directory, named) != owner.gid()
+    return smallFiles.groups().in(directory, named) != owner.gid()
         && Calls.attempt(
-            () -> fs.getxattr(directory, ObjectLock.XATTR),
+            () ->
+                services
+                    .masters()
+                    .query(
+                        new MasterRequest.GetXattr(directory, ObjectLock.XATTR),
+                        MasterReply.Bytes.class),
             ErrorCode.NO_ATTRIBUTE,
             ErrorCode.INVALID,
             ErrorCode.PERMISSION);
@@ -220,7 +240,7 @@ final class NewFileWriter implements FileWriter {
 
   private Attr commitBuffered(CommitFiles.Name name, long timeNs, @Nullable Owner owner)
       throws AshlarException {
-    ClientSettings config = fs.services().config();
+    ClientSettings config = services.config();
     Owner ids = Objects.requireNonNullElse(owner, new Owner(config.uid(), config.gid()));
     CommitFiles.Created target =
         new CommitFiles.Created(
@@ -230,14 +250,16 @@ final class NewFileWriter implements FileWriter {
             options.policy());
     SmallFile file = SmallFile.created(target, name, buffered.duplicate().flip(), timeNs);
     Optional<Attr> packed =
-        needsGroupFirst(name.parent(), owner) ? Optional.empty() : fs.smallFiles().commit(file);
+        needsGroupFirst(name.parent(), owner) ? Optional.empty() : smallFiles.commit(file);
     PutOptions alone = new PutOptions(name, options.mode(), options.policy(), file.bytes());
-    return packed.isPresent() ? packed.get() : writeAlone(fs, alone, file.content(), timeNs, owner);
+    return packed.isPresent()
+        ? packed.get()
+        : writeAlone(services, alone, file.content(), timeNs, owner);
   }
 
   /** Writes a file that is in memory into its own chunk, again if the staged data is lost. */
   static Attr writeAlone(
-      AshlarFileSystem fs,
+      ClientServices services,
       PutOptions options,
       ByteBuffer content,
       long timeNs,
@@ -247,9 +269,9 @@ final class NewFileWriter implements FileWriter {
         MAX_ATTEMPTS,
         SmallFileCommitter::isStagedDataLost,
         () -> {
-          try (StreamingWriter writer = new StreamingWriter(fs.services(), options)) {
+          try (StreamingWriter writer = new StreamingWriter(services, options)) {
             writer.write(content.duplicate());
-            return commit(fs, writer, options.name(), timeNs, owner);
+            return commit(services, writer, options.name(), timeNs, owner);
           }
         });
   }

@@ -109,7 +109,8 @@ public final class VolumeGuard {
 
   private void checkAll(long directory, Scope scope) throws AshlarException {
     DirectoryCursor files =
-        new DirectoryCursor(after -> fs.readdirCommitted(directory, after, PAGE_ENTRIES));
+        new DirectoryCursor(
+            after -> fs.internal().readdirCommitted(directory, after, PAGE_ENTRIES));
     for (MasterReply.Entry file = files.next(); file != null; file = files.next()) {
       checkFile(directory, file.name(), file.attr(), scope);
     }
@@ -153,7 +154,8 @@ public final class VolumeGuard {
     List<String> reasons = new ArrayList<>();
     Optional<String> user = userHost(file.inode());
     user.ifPresent(host -> reasons.add("is attached on " + host));
-    List<MasterReply.Entry> next = fs.readdirCommitted(directory, name + "@", 1).entries();
+    List<MasterReply.Entry> next =
+        fs.internal().readdirCommitted(directory, name + "@", 1).entries();
     if (scope != Scope.ATTACHED
         && !next.isEmpty()
         && next.getFirst().name().startsWith(name + "@")) {

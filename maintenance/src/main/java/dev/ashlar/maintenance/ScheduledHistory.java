@@ -133,7 +133,7 @@ interface ScheduledHistory {
       List<MasterReply.Entry> entries = new ArrayList<>();
       for (String after = prefix;
           after.startsWith(prefix) && entries.size() < 2 * TreeCommand.SetSchedule.MAX_KEEP; ) {
-        MasterReply.Entries page = files.readdirCommitted(directory, after, 200);
+        MasterReply.Entries page = files.internal().readdirCommitted(directory, after, 200);
         entries.addAll(page.entries());
         after = page.more() ? entries.getLast().name() : "";
       }

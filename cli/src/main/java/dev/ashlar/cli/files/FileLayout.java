@@ -66,14 +66,15 @@ record FileLayout(
       boolean replacement) {}
 
   static FileLayout read(AshlarFileSystem fs, Attr file) throws AshlarException {
-    ExtentReply.Usage usage = fs.usage(file.inode()).usage();
+    ExtentReply.Usage usage = fs.internal().usage(file.inode()).usage();
     Map<Long, ExtentReply.Chunk> found = new LinkedHashMap<>();
     Map<Long, Long> used = new HashMap<>();
     for (long offset = 0; offset < file.size() && found.size() <= MAX_CHUNKS; ) {
       ExtentReply.Extents page =
-          fs.extents(
-              new ExtentRequest.GetExtents(
-                  file.inode(), ExtentCommand.LATEST, offset, file.size() - offset, PAGE, 0));
+          fs.internal()
+              .extents(
+                  new ExtentRequest.GetExtents(
+                      file.inode(), ExtentCommand.LATEST, offset, file.size() - offset, PAGE, 0));
       for (ExtentReply.Extent extent : page.extents()) {
         ExtentReply.Chunk chunk = page.chunks().get(extent.chunk());
         found.putIfAbsent(chunk.place().chunk(), chunk);

@@ -210,7 +210,7 @@ public final class PolicyCommand extends ActionCommand {
       long moved = space.usableBytes() - space.usableFreeBytes();
       bytes = tree == null ? 0 : tree.allocatedBytes() - moved;
     } else if (attr.type() == FileType.FILE && !Policy.parse(attr.policy()).ssd()) {
-      bytes = connection.fs().usage(attr.inode()).usage().allocatedBytes();
+      bytes = connection.fs().internal().usage(attr.inode()).usage().allocatedBytes();
     }
     if (bytes > space.usableFreeBytes()) {
       throw new FailedException(

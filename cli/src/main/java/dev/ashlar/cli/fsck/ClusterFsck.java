@@ -129,7 +129,7 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
 
   @Override
   public ExtentReply.Extents extents(ExtentRequest.GetExtents request) throws AshlarException {
-    return fs.extents(request);
+    return fs.internal().extents(request);
   }
 
   @Override

@@ -304,12 +304,12 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   public FileWriter stageResumable(
       long parent, String name, StageOptions options, String source, boolean fences)
       throws AshlarException {
-    return fs.stageResumable(parent, name, options, source, fences);
+    return fs.internal().stageResumable(parent, name, options, source, fences);
   }
 
   @Override
   public void discardPart(long parent, String name) throws AshlarException {
-    fs.discardPart(parent, name);
+    fs.internal().discardPart(parent, name);
   }
 
   @Override

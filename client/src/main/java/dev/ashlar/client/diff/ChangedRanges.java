@@ -93,7 +93,7 @@ public final class ChangedRanges {
         ExtentRequest.GetExtents request =
             new ExtentRequest.GetExtents(
                 file.inode(), file.version(), offset, Long.MAX_VALUE, ExtentPage.LARGE, 0);
-        page.addAll(ExtentPage.of(fs.extents(request), offset).extents());
+        page.addAll(ExtentPage.of(fs.internal().extents(request), offset).extents());
       }
       Extent extent = page.getFirst();
       end = extent.end();

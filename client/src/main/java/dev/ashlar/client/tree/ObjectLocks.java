@@ -73,8 +73,8 @@ public record ObjectLocks(AshlarFileSystem fs) {
     while (!left.isEmpty()) {
       TreeReply.Located next = left.pop();
       DirectoryCursor entries =
-          new DirectoryCursor(
-              after -> fs.readdirCommitted(next.attr().inode(), after, DirectoryCursor.PAGE));
+          new DirectoryCursor(after ->
+              fs.internal().readdirCommitted(next.attr().inode(), after, DirectoryCursor.PAGE));
       for (MasterReply.Entry entry = entries.next(); entry != null; entry = entries.next()) {
         String path = next.path() + "/" + entry.name();
         requireUnlocked(path + " in the tree", entry.attr().inode());

@@ -124,7 +124,8 @@ public final class Subtrees {
       Attr attr = directory.attr();
       DirectoryCursor entries =
           new DirectoryCursor(after ->
-              prefetch.apply(fs.readdirCommitted(attr.inode(), after, DirectoryCursor.PAGE)));
+              prefetch.apply(
+                  fs.internal().readdirCommitted(attr.inode(), after, DirectoryCursor.PAGE)));
       return _ -> attr.size() == 0 ? null : entries.next();
     };
   }

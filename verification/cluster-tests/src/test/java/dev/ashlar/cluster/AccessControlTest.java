@@ -238,9 +238,9 @@ class AccessControlTest {
       Await.until(
           "the writer has merged its extents",
           Duration.ofMinutes(1),
-          () -> admin.usage(inode).usage().seams() < 2_048);
+          () -> admin.internal().usage(inode).usage().seams() < 2_048);
       fs.reencode(inode, "mirror-3", (_, _) -> {});
-      assertEquals(0, fs.usage(inode).usage().foreignBytes());
+      assertEquals(0, fs.internal().usage(inode).usage().foreignBytes());
       assertArrayEquals(content, get(admin, "/tmp/writer/f"));
     }
   }
@@ -661,7 +661,8 @@ class AccessControlTest {
 
   private static ExtentReply.Extents extents(AshlarFileSystem fs, long inode, long version)
       throws AshlarException {
-    return fs.extents(new ExtentRequest.GetExtents(inode, version, 0, Long.MAX_VALUE, 10, 0));
+    return fs.internal()
+        .extents(new ExtentRequest.GetExtents(inode, version, 0, Long.MAX_VALUE, 10, 0));
   }
 
   private static String fails(ErrorCode code, Executable call) {

@@ -297,14 +297,14 @@ class BackgroundJobsTest {
       });
       Compactor compactor = new Compactor(client.files());
       assertThrows(AshlarException.class, () -> compactor.round(() -> true));
-      assertEquals(0, fs.usage(files.get(0)).usage().foreignBytes());
-      assertEquals(0, fs.usage(files.get(2)).usage().foreignBytes());
+      assertEquals(0, fs.internal().usage(files.get(0)).usage().foreignBytes());
+      assertEquals(0, fs.internal().usage(files.get(2)).usage().foreignBytes());
       assertEquals(Set.of("/compact/1"), compactor.failures().keySet());
 
       client.intercept(InterceptedClient.Interceptor.NONE);
       InProcessCluster.await(
           "a retry", () -> compactor.round(() -> true) >= 0 && compactor.failures().isEmpty());
-      assertEquals(0, fs.usage(files.get(1)).usage().foreignBytes());
+      assertEquals(0, fs.internal().usage(files.get(1)).usage().foreignBytes());
     }
   }
 

@@ -75,7 +75,8 @@ class BackupAccessTest {
 
   private static ExtentReply.Extents extents(AshlarFileSystem fs, long inode, long version)
       throws AshlarException {
-    return fs.extents(new ExtentRequest.GetExtents(inode, version, 0, Long.MAX_VALUE, 10, 0));
+    return fs.internal()
+        .extents(new ExtentRequest.GetExtents(inode, version, 0, Long.MAX_VALUE, 10, 0));
   }
 
   private static void fails(ErrorCode code, Executable call) {

@@ -39,7 +39,7 @@ record ChunkLoss(InProcessCluster cluster, AshlarFileSystem fs) {
   void destroy(Attr file, long offset, int spared)
       throws AshlarException, ReflectiveOperationException {
     var request = new ExtentRequest.GetExtents(file.inode(), file.version(), offset, 1, 1, 0);
-    ChunkPlace chunk = fs.extents(request).chunks().getFirst().place();
+    ChunkPlace chunk = fs.internal().extents(request).chunks().getFirst().place();
     long before = lostChunks();
     List<BlockPlace> blocks = chunk.blocks();
     int[] doomed =

@@ -114,7 +114,7 @@ final class CommitOptionsTest {
       do {
         fs.append(file, ByteBuffer.allocate(10));
         fs.force(file);
-        committed = fs.usage(file.inode()).attr();
+        committed = fs.internal().usage(file.inode()).attr();
       } while (committed.size() == file.size());
       CommitOptions unchanged = CommitOptions.DEFAULT.ifUnchanged(committed);
       assertEquals(

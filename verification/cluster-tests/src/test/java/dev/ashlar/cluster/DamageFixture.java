@@ -89,7 +89,8 @@ abstract class DamageFixture {
 
   ExtentReply.Extents extentAt(String path, long offset) throws AshlarException {
     long inode = fs.resolve(path).attr().inode();
-    return fs.extents(new ExtentRequest.GetExtents(inode, ExtentCommand.LATEST, offset, 1, 1, 0));
+    return fs.internal()
+        .extents(new ExtentRequest.GetExtents(inode, ExtentCommand.LATEST, offset, 1, 1, 0));
   }
 
   ChunkPlace chunkOf(String path) throws AshlarException {

@@ -59,7 +59,7 @@ class DefaultPolicyTest {
             path + " to follow",
             Duration.ofMinutes(3),
             () -> {
-              var file = fs.usage(fs.resolve(path).attr().inode());
+              var file = fs.internal().usage(fs.resolve(path).attr().inode());
               return file.attr().policy().equals("rs-2-1") && file.usage().foreignBytes() == 0;
             });
       }

@@ -82,7 +82,8 @@ class DeviceClassesTest {
 
   private void assertStoredOnSsds(boolean expected, long inode) throws AshlarException {
     var chunks =
-        fs.extents(new ExtentRequest.GetExtents(inode, ExtentCommand.LATEST, 0, 1 << 20, 100, 0))
+        fs.internal()
+            .extents(new ExtentRequest.GetExtents(inode, ExtentCommand.LATEST, 0, 1 << 20, 100, 0))
             .chunks();
     assertFalse(chunks.isEmpty());
     for (ExtentReply.Chunk chunk : chunks) {

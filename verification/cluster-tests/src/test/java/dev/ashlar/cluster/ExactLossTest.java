@@ -317,7 +317,8 @@ class ExactLossTest extends StoreFixture {
       for (Range range : lost) {
         for (long at = range.start(); at < range.end(); at += BlockLayout.SLICE_BYTES) {
           var page =
-              fs.extents(new ExtentRequest.GetExtents(inode, ExtentCommand.LATEST, at, 1, 1, 0));
+              fs.internal()
+                  .extents(new ExtentRequest.GetExtents(inode, ExtentCommand.LATEST, at, 1, 1, 0));
           assertTrue(
               damage.hasDestroyed(
                   page.chunks().getFirst().place().chunk(),

@@ -252,7 +252,7 @@ class JournalTest {
   void idleWriterCommitsItsJournal() throws IOException {
     journal();
     awaitNoJournal();
-    assertEquals(0, other.usage(file.inode()).usage().foreignBytes());
+    assertEquals(0, other.internal().usage(file.inode()).usage().foreignBytes());
     assertContent(file.inode());
   }
 

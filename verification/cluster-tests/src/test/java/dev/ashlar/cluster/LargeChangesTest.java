@@ -72,7 +72,7 @@ class LargeChangesTest {
   }
 
   private long extents(long file) throws IOException {
-    return fs.usage(file).usage().extents();
+    return fs.internal().usage(file).usage().extents();
   }
 
   private void assertUnitAt(long file, long offset) throws IOException {
@@ -91,7 +91,7 @@ class LargeChangesTest {
       long[] seen = {EXTENTS};
       for (int i = 0; seen[0] == EXTENTS; i++) {
         fs.mkdirs("/d" + i, 0755);
-        ExtentReply.FileUsage now = fs.usage(inode);
+        ExtentReply.FileUsage now = fs.internal().usage(inode);
         seen[0] = now.usage().extents();
         assertEquals(SIZE, now.attr().size(), "no command ran between two steps");
       }
@@ -109,7 +109,7 @@ class LargeChangesTest {
   void compactorLeavesRepeatedBytesAloneButReencodingMovesThem() throws IOException {
     assertEquals(0, new Compactor(fs).round(() -> true));
     fs.reencode(inode, "mirror-2", ProgressListener.NONE);
-    assertEquals(0, fs.usage(inode).usage().foreignBytes());
+    assertEquals(0, fs.internal().usage(inode).usage().foreignBytes());
     assertUnitAt(inode, SIZE - UNIT);
   }
 

@@ -46,7 +46,7 @@ class LostSliceTest extends VolumeClusterFixture {
 
   private ChunkPlace place(Attr file) throws AshlarException {
     var request = new ExtentRequest.GetExtents(file.inode(), ExtentCommand.LATEST, 0, 1, 1, 0);
-    return fs.extents(request).chunks().getFirst().place();
+    return fs.internal().extents(request).chunks().getFirst().place();
   }
 
   /** Spoils one slice in some blocks, and waits until the masters know that. */

@@ -89,6 +89,7 @@ class LyingDiskTest {
     long inode = FixtureFiles.put(fs, "f" + files.size(), content, "").inode();
     files.add(content);
     return fs
+        .internal()
         .extents(new ExtentRequest.GetExtents(inode, ExtentCommand.LATEST, 0, 1 << 20, 100, 0))
         .chunks()
         .getFirst()

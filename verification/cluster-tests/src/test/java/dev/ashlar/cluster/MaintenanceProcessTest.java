@@ -154,7 +154,8 @@ class MaintenanceProcessTest {
             jobs("re-encoder").stream().filter(job -> job.progress().getFirst().value() > 0).count()
                 == 3);
     for (int i = 0; i < 40; i++) {
-      assertEquals(0, fs.usage(fs.resolve("/narrow-" + i).attr().inode()).usage().foreignBytes());
+      assertEquals(
+          0, fs.internal().usage(fs.resolve("/narrow-" + i).attr().inode()).usage().foreignBytes());
       FixtureFiles.expect(fs, "narrow-" + i, content(i));
     }
   }

@@ -130,7 +130,8 @@ class MutableFilesTest {
   }
 
   private List<ExtentReply.Chunk> chunks(long inode) throws IOException {
-    return fs.extents(
+    return fs.internal()
+        .extents(
             new ExtentRequest.GetExtents(inode, ExtentCommand.LATEST, 0, Long.MAX_VALUE, 10_000, 0))
         .chunks();
   }
@@ -449,7 +450,7 @@ class MutableFilesTest {
               return forward.get();
             }));
     compact();
-    assertTrue(fs.usage(handle.inode()).usage().extents() <= 2);
+    assertTrue(fs.internal().usage(handle.inode()).usage().extents() <= 2);
     FileHandle neighbor = create("neighbor", "", bytes(100 * KIB));
     fs.truncate(neighbor, KIB);
     fs.truncate(handle, 100 * KIB);
@@ -560,7 +561,7 @@ class MutableFilesTest {
         fs.fsync(handle);
       }
     }
-    long extents = fs.usage(handle.inode()).usage().extents();
+    long extents = fs.internal().usage(handle.inode()).usage().extents();
     List<String> requests = new CopyOnWriteArrayList<>();
     client.intercept((request, forward) -> {
       requests.add(request.getClass().getSimpleName());
@@ -569,7 +570,7 @@ class MutableFilesTest {
     compact();
     long reads = requests.stream().filter(name -> name.startsWith("ReadBlock")).count();
     assertTrue(reads < extents / 4, reads + " requests for " + extents + " extents");
-    assertEquals(1, fs.usage(handle.inode()).usage().extents());
+    assertEquals(1, fs.internal().usage(handle.inode()).usage().extents());
     assertArrayEquals(model, committed(handle.inode()));
   }
 

@@ -582,7 +582,8 @@ class PosixFilesTest {
     for (MasterReply.Entry entry : fs.stream(dir).toList()) {
       assertEquals(entry.name(), text(entry.name()));
       chunks.add(
-          fs.extents(
+          fs.internal()
+              .extents(
                   new ExtentRequest.GetExtents(
                       entry.attr().inode(), ExtentCommand.LATEST, 0, 1, 1, 0))
               .chunks()

@@ -84,7 +84,7 @@ class RandomWritesTest {
         writes += WRITES_PER_FSYNC;
         int index = random.nextInt(BLOCKS);
         verify(fs, handle, index, stamps[index]);
-        maxExtents = Math.max(maxExtents, fs.usage(handle.inode()).usage().extents());
+        maxExtents = Math.max(maxExtents, fs.internal().usage(handle.inode()).usage().extents());
         if (writes % (MIN_WRITES / 2) == 0) {
           maxStored = Math.max(maxStored, storedBytes(fs, handle.inode()));
         }
@@ -108,7 +108,7 @@ class RandomWritesTest {
           "the cluster has merged the extents while the file is open",
           Duration.ofMinutes(5),
           () ->
-              fs.usage(handle.inode()).usage().extents() <= MAX_EXTENTS
+              fs.internal().usage(handle.inode()).usage().extents() <= MAX_EXTENTS
                   && storedBytes(fs, handle.inode()) <= 2 * SIZE + (16 << 20));
       Await.until(
           "overwritten data leaves the disks while the file is open",
@@ -136,9 +136,10 @@ class RandomWritesTest {
     Map<Long, Long> byChunk = new HashMap<>();
     for (long offset = 0; offset < SIZE; ) {
       ExtentReply.Extents page =
-          fs.extents(
-              new ExtentRequest.GetExtents(
-                  inode, ExtentCommand.LATEST, offset, SIZE, ExtentRequest.MAX_LIMIT, 0));
+          fs.internal()
+              .extents(
+                  new ExtentRequest.GetExtents(
+                      inode, ExtentCommand.LATEST, offset, SIZE, ExtentRequest.MAX_LIMIT, 0));
       page.chunks()
           .forEach(chunk -> byChunk.put(chunk.place().chunk(), chunk.place().storedLength()));
       offset = page.end();

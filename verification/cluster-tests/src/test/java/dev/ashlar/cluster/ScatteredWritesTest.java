@@ -133,7 +133,7 @@ class ScatteredWritesTest {
   }
 
   private long seams() throws IOException {
-    return other.usage(inode).usage().seams();
+    return other.internal().usage(inode).usage().seams();
   }
 
   /** A request that was repeated counts once. */

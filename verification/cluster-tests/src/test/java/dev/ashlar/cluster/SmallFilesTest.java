@@ -80,6 +80,7 @@ class SmallFilesTest {
     for (int i = 0; i < FILES; i += 4) {
       long inode = files.resolve("/tree/f" + i).attr().inode();
       files
+          .internal()
           .extents(
               new ExtentRequest.GetExtents(inode, ExtentCommand.LATEST, 0, Long.MAX_VALUE, 1, 0))
           .chunks()

@@ -86,7 +86,7 @@ class VolumeSalvageTest {
       throws IOException {
     var end = new ExtentRequest.GetExtents(log.inode(), log.version(), log.size() - 1, 1, 1, 0);
     List<Long> disks =
-        fs.extents(end).chunks().getFirst().place().blocks().stream()
+        fs.internal().extents(end).chunks().getFirst().place().blocks().stream()
             .map(BlockPlace::disk)
             .toList();
     // Kill both servers first, so that the first disk is not rebuilt from the second.

@@ -73,7 +73,8 @@ class VolumeSharingTest extends VolumeClusterFixture {
       var request =
           new ExtentRequest.GetExtents(
               volumes.identity(name), ExtentCommand.LATEST, 0, Long.MAX_VALUE, 1_000, 0);
-      fs.extents(request)
+      fs.internal()
+          .extents(request)
           .chunks()
           .forEach(chunk -> chunks.put(chunk.place().chunk(), chunk.place().storedLength()));
     }

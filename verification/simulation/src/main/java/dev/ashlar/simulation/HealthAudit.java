@@ -230,9 +230,10 @@ final class HealthAudit {
     }
     for (ExtentReply.Chunk chunk :
         require((fs, _) ->
-                fs.extents(
-                    new ExtentRequest.GetExtents(
-                        file.inode(), ExtentCommand.LATEST, 0, content.length, 100, 0)))
+                fs.internal()
+                    .extents(
+                        new ExtentRequest.GetExtents(
+                            file.inode(), ExtentCommand.LATEST, 0, content.length, 100, 0)))
             .chunks()) {
       Policy used = Policy.parse(chunk.policy());
       if (used.ssd() != policy.ssd()) {

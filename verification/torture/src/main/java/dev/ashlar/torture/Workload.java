@@ -307,6 +307,7 @@ final class Workload implements AutoCloseable {
     long inode = adminClient().resolve(path).attr().inode();
     ExtentReply.Extents map =
         adminClient()
+            .internal()
             .extents(
                 new ExtentRequest.GetExtents(
                     inode, ExtentCommand.LATEST, 0, Long.MAX_VALUE, 1_000, 0));

@@ -46,8 +46,10 @@ public final class LogExtents {
       throws AshlarException {
     for (long at = from; at < end; ) {
       ExtentReply.Extents page =
-          fs.extents(
-              new ExtentRequest.GetExtents(file.number(), version, at, end - at, PAGE_EXTENTS, 0));
+          fs.internal()
+              .extents(
+                  new ExtentRequest.GetExtents(
+                      file.number(), version, at, end - at, PAGE_EXTENTS, 0));
       page.extents().forEach(extent -> visitor.accept(extent, page.chunks().get(extent.chunk())));
       at = page.end();
     }

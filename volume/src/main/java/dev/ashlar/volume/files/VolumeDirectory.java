@@ -34,8 +34,9 @@ public record VolumeDirectory(AshlarFileSystem fs, World world, long inode) {
     List<MasterReply.Entry> found = new ArrayList<>();
     for (boolean more = true; more; ) {
       MasterReply.Entries page =
-          fs.readdirCommitted(
-              inode, found.isEmpty() ? prefix : found.getLast().name(), PAGE_ENTRIES);
+          fs.internal()
+              .readdirCommitted(
+                  inode, found.isEmpty() ? prefix : found.getLast().name(), PAGE_ENTRIES);
       for (MasterReply.Entry entry : page.entries()) {
         if (!entry.name().startsWith(prefix)) {
           return found;

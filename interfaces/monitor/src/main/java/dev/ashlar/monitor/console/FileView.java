@@ -135,14 +135,15 @@ record FileView(
       return new Layout(List.of(), null);
     }
     ExtentReply.Extents page =
-        fs.extents(
-            new ExtentRequest.GetExtents(
-                file.inode(),
-                ExtentCommand.LATEST,
-                offset,
-                file.size() - offset,
-                EXTENTS_PER_PAGE,
-                0));
+        fs.internal()
+            .extents(
+                new ExtentRequest.GetExtents(
+                    file.inode(),
+                    ExtentCommand.LATEST,
+                    offset,
+                    file.size() - offset,
+                    EXTENTS_PER_PAGE,
+                    0));
     List<Chunk> chunks = new ArrayList<>();
     for (ExtentReply.Extent extent : page.extents()) {
       ExtentReply.Chunk chunk = page.chunks().get(extent.chunk());
