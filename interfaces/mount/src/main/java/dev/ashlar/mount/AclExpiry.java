@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
  * has no timeout for ACLs, and keeps them even when a lookup renews the attributes. Thread-safe.
  */
 final class AclExpiry {
-  /** Delays by 100 ms. With the library's 400 ms of caching, that adds up to {@link Inodes#TTL}. */
+  /** Delays by 100 ms. With the library's 400 ms of caching, that adds up to {@code Inodes.TTL}. */
   private static final Executor EXPIRY =
       CompletableFuture.delayedExecutor(100, TimeUnit.MILLISECONDS, Runnable::run);
 

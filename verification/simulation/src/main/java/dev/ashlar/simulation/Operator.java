@@ -30,7 +30,6 @@ final class Operator {
   private boolean acknowledged;
 
   /**
-   * @param kind "server" or "disk"
    * @param drained the disks that must end up empty
    */
   private record Action(AdminRequest begin, AdminRequest end, List<SimDisk> drained) {
