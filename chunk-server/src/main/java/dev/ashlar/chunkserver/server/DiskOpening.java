@@ -7,6 +7,7 @@ import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import dev.ashlar.protocol.internal.job.ProgressMeter;
 import dev.ashlar.protocol.message.BlankDisk;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
@@ -188,7 +189,7 @@ final class DiskOpening implements OpeningListener {
     }
     try {
       return context.opener.open(dir, this);
-    } catch (IOException e) {
+    } catch (IOException | Invariant.Violation e) { // a read-only recovery frees nothing
       if (isEnvironmental(e) || worker.isStopped()) {
         throw e;
       }
@@ -202,7 +203,10 @@ final class DiskOpening implements OpeningListener {
         return opened;
       } catch (IOException other) {
         LOG.debug("The disk in {} cannot be opened for reading either", dir.path(), other);
-        throw isEnvironmental(other) ? other : e;
+        if (isEnvironmental(other)) {
+          throw other;
+        }
+        throw e;
       }
     }
   }

@@ -15,6 +15,7 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import dev.ashlar.protocol.message.ChunkReply.JournalEnd.LogCondition;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
@@ -53,6 +54,7 @@ class DiskOpeningTest {
   private volatile boolean readable = true;
   private volatile boolean writable = true;
   private volatile boolean closesLate;
+  private volatile boolean recoveryHasBug;
   private final SynchronousQueue<Boolean> released = new SynchronousQueue<>();
   private Path path;
   private List<DiskDir> dirs;
@@ -64,6 +66,7 @@ class DiskOpeningTest {
         @Override
         public BlockStore open(DiskDir dir, OpeningListener listener) throws IOException {
           require(dir, writable);
+          Invariant.check(!recoveryHasBug || !dir.path().equals(path), () -> "simulated");
           BlockStore store = real.open(dir, listener);
           return proxy(
               BlockStore.class,
@@ -263,6 +266,14 @@ class DiskOpeningTest {
     awaitService(false);
     writable = false;
     failOnce();
+    awaitService(true);
+  }
+
+  @Test
+  void diskWhoseRecoveryBreaksAnInvariantServesReads() throws Exception {
+    recoveryHasBug = true;
+    start();
+    assertEquals(2, disks.all().size());
     awaitService(true);
   }
 

@@ -6,10 +6,12 @@ import dev.ashlar.chunkserver.store.log.BlockRow;
 import dev.ashlar.chunkserver.store.log.Extent;
 import dev.ashlar.chunkserver.store.log.ExtentLists;
 import dev.ashlar.chunkserver.store.log.LogAddress;
+import dev.ashlar.chunkserver.store.log.SegmentName;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Checksums;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -63,8 +65,15 @@ final class BlockMover {
         List<Extent> copies = new ArrayList<>();
         touched.add(new Extent(e.getKey(), e.getValue().length()));
         copy(e.getKey(), e.getValue(), copies, touched);
+        int length = e.getValue().length();
+        Invariant.check(
+            ExtentLists.bytes(copies) == length
+                && LogAddress.segment(copies.getFirst().address()) > leaving,
+            () ->
+                "%d bytes of %s are to leave %s, but their copies are %s"
+                    .formatted(length, e.getValue().row().key(), SegmentName.of(leaving), copies));
         moved.put(e.getKey(), copies);
-        copied += e.getValue().length();
+        copied += length;
       }
       for (BlockRow row : rows) {
         if (row.extents().stream().anyMatch(e -> moved.containsKey(e.address()))) {

@@ -277,7 +277,7 @@ final class Compactor {
   private void finish(Segment at, SegmentScanner records) {
     if (sweeping) {
       endScan();
-    } else if (!records.damage().isEmpty() || state.space.live(at.id()) > 0) {
+    } else if (!records.damage().isEmpty() || liveBytes(at) > 0) {
       LOG.error(
           "Disk {}: {} has damaged records and cannot be compacted; its other blocks were moved",
           DiskName.id(state.log.disk()),

@@ -3,12 +3,14 @@ package dev.ashlar.chunkserver.store.engine;
 import dev.ashlar.chunkserver.store.log.BlockLog;
 import dev.ashlar.chunkserver.store.log.BlockRow;
 import dev.ashlar.chunkserver.store.log.Extent;
+import dev.ashlar.chunkserver.store.log.ExtentLists;
 import dev.ashlar.chunkserver.store.log.LogAddress;
 import dev.ashlar.chunkserver.store.log.LogRecord;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -68,6 +70,12 @@ final class RecordAppender {
 
   /** Appends a seal record and returns the row with its updated range of seal segments. */
   BlockRow appendSeal(BlockRow row) throws IOException {
+    int placed = ExtentLists.bytes(row.extents());
+    Invariant.check(
+        placed == row.length(),
+        () ->
+            "%s has %d bytes, but is to be sealed with extents of %d bytes"
+                .formatted(row.key(), row.length(), placed));
     long address = log.place(LogRecord.FIXED + row.bodyBytes() + 8);
     int segment = LogAddress.segment(address);
     BlockRow sealed = row.sealed(row.sealFrom() == 0 ? segment : row.sealFrom(), segment);

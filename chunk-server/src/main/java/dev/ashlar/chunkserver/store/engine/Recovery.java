@@ -1,12 +1,9 @@
 package dev.ashlar.chunkserver.store.engine;
 
-import static java.util.Objects.requireNonNull;
-
 import dev.ashlar.chunkserver.store.index.BlockIndex;
 import dev.ashlar.chunkserver.store.index.IndexException;
 import dev.ashlar.chunkserver.store.index.IndexSummary;
 import dev.ashlar.chunkserver.store.io.DiskIo;
-import dev.ashlar.chunkserver.store.io.SegmentFile;
 import dev.ashlar.chunkserver.store.log.BlockLog;
 import dev.ashlar.chunkserver.store.log.BlockLog.Segment;
 import dev.ashlar.chunkserver.store.log.BlockRow;
@@ -275,16 +272,14 @@ final class Recovery {
           DiskName.id(log.disk()),
           tail.length(),
           LogAddress.text(tail.address()));
-      SegmentFile file = requireNonNull(log.segment(LogAddress.segment(tail.address()))).file();
-      file.truncate(LogAddress.position(tail.address()));
-      file.sync(); // or another power cut could mix the old records with new ones
+      log.truncate(tail.address());
     }
     for (Segment segment : neverSynced) {
       LOG.info(
           "Disk {}: dropping {}, which was created but never synced",
           DiskName.id(log.disk()),
           SegmentName.of(segment.id()));
-      log.drop(segment);
+      log.dropUnsynced(segment);
     }
   }
 

@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.store.engine;
 import dev.ashlar.chunkserver.store.log.BlockRow;
 import dev.ashlar.chunkserver.store.log.Extent;
 import dev.ashlar.chunkserver.store.log.LogAddress;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
@@ -42,8 +43,26 @@ final class SpaceMap {
     return use(segment).live;
   }
 
+  /** Checks that bytes about to be freed count as live. If not, some bytes were freed twice. */
+  void requireCounted(Extent extent) {
+    long live = live(LogAddress.segment(extent.address()));
+    Invariant.check(
+        extent.length() <= live,
+        () ->
+            "%d bytes at %s are to be freed, but their segment counts %d live bytes"
+                .formatted(extent.length(), LogAddress.text(extent.address()), live));
+  }
+
+  /** Whether a segment holds neither live bytes nor the newest seal of a block. */
+  boolean isUnused(int segment) {
+    return live(segment) == 0 && records(segment) == 0;
+  }
+
   /** Counts an extent as live (sign 1) or dead (sign -1). */
   void live(Extent extent, int sign) {
+    if (sign < 0) {
+      requireCounted(extent);
+    }
     use(LogAddress.segment(extent.address())).live += (long) sign * extent.length();
   }
 

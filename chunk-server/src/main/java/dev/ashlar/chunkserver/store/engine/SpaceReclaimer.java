@@ -6,8 +6,10 @@ import dev.ashlar.chunkserver.store.log.BlockLog;
 import dev.ashlar.chunkserver.store.log.Extent;
 import dev.ashlar.chunkserver.store.log.ExtentLists;
 import dev.ashlar.chunkserver.store.log.LogAddress;
+import dev.ashlar.chunkserver.store.log.SegmentName;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -85,11 +87,7 @@ final class SpaceReclaimer {
     for (Retired item : retired) {
       switch (item) {
         case Retired.Bytes b -> extents.addAll(b.extents());
-        case Retired.File f -> {
-          state.checkpointer.beforeDeleting(f.segment().id());
-          state.log.drop(f.segment());
-          state.space.drop(f.segment().id());
-        }
+        case Retired.File f -> delete(f.segment());
       }
     }
     for (Extent e : ExtentLists.merge(extents)) {
@@ -103,6 +101,32 @@ final class SpaceReclaimer {
       unpunched.add(postponed.remove());
     }
     return punch(maxBytes, punched, hasTime) || !retired.isEmpty();
+  }
+
+  private void delete(BlockLog.Segment segment) throws IOException {
+    int id = segment.id();
+    Invariant.check(
+        state.space.isUnused(id),
+        () ->
+            "%s is to be deleted, but counts %d live bytes and %d bytes of needed records"
+                .formatted(SegmentName.of(id), state.space.live(id), state.space.records(id)));
+    state.checkpointer.beforeDeleting(id);
+    state.log.drop(segment);
+    state.space.drop(id);
+  }
+
+  /** A hole lies in records that are complete, and so never where the log still grows. */
+  private void requireWritten(Extent hole) {
+    boolean active = state.log.isActive(LogAddress.segment(hole.address()));
+    Invariant.check(
+        LogAddress.position(hole.address()) >= BlockLog.FILE_HEADER
+            && (!active || hole.end() <= state.log.synced()),
+        () ->
+            "A hole of %d bytes at %s is outside the synced records, which end at %s"
+                .formatted(
+                    hole.length(),
+                    LogAddress.text(hole.address()),
+                    LogAddress.text(state.log.synced())));
   }
 
   private boolean isPrefilled(Extent hole) {
@@ -132,6 +156,7 @@ final class SpaceReclaimer {
       count(e, -1);
       BlockLog.Segment segment = state.log.segment(LogAddress.segment(e.address()));
       if (segment != null && punching) {
+        requireWritten(e);
         try {
           punching = segment.file().punch(LogAddress.position(e.address()), e.length());
           state.space.allocated(segment.id(), segment.file().allocated());

@@ -7,6 +7,8 @@ import dev.ashlar.chunkserver.store.index.BlockIndex;
 import dev.ashlar.chunkserver.store.log.BlockLog;
 import dev.ashlar.chunkserver.store.log.BlockRow;
 import dev.ashlar.chunkserver.store.log.Extent;
+import dev.ashlar.chunkserver.store.log.LogAddress;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -57,9 +59,15 @@ final class StoreTransaction {
 
   /** Removes the row of a deleted block and frees its unshared bytes. */
   void remove(BlockRow row) throws IOException {
-    if (index.row(index.pending(), row.key()) == null) {
+    BlockRow current = index.row(index.pending(), row.key());
+    if (current == null) {
       return;
     }
+    Invariant.check(
+        current.extents().equals(row.extents()),
+        () ->
+            "%s is to be freed at %s, but has moved to %s"
+                .formatted(row.key(), row.extents(), current.extents()));
     index.remove(row);
     changed = true;
     outdated = true;
@@ -84,7 +92,15 @@ final class StoreTransaction {
 
   /** Frees bytes or a segment after the next commit, once the current readers are done. */
   void retire(Retired item) {
-    afterCommit.add(() -> state.epochs.retire(item));
+    long needed = log.tail(); // the copies and tombstones that make the item garbage end here
+    afterCommit.add(() -> {
+      Invariant.check(
+          log.synced() >= needed && indexed >= needed,
+          () ->
+              "Space is to be freed before the log is synced and indexed up to "
+                  + LogAddress.text(needed));
+      state.epochs.retire(item);
+    });
   }
 
   /** Counts extents as dead and retires them. */

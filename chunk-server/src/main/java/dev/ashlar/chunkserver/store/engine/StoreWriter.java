@@ -279,6 +279,9 @@ final class StoreWriter {
     if (rows.isEmpty()) {
       return;
     }
+    for (BlockRow row : rows) { // before the tombstones, which recovery would replay
+      row.extents().forEach(state.space::requireCounted);
+    }
     appender.appendTombstones(rows);
     for (BlockRow row : rows) {
       transaction.remove(row);

@@ -6,6 +6,7 @@ import dev.ashlar.chunkserver.store.log.LogAddress;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import java.io.IOException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -90,10 +91,20 @@ public final class Checkpointer {
 
   /** Makes the committed index durable, if there is space. */
   public void checkpoint() throws IOException {
+    long next = Math.max(0, index.position(index.committed()));
+    // Recovery trusts the log up to this position, and the segments before the last may be gone.
+    Invariant.check(
+        position <= next && next <= log.synced(),
+        () ->
+            "A checkpoint at %s is not between the last one at %s and the synced end of the log at %s"
+                .formatted(
+                    LogAddress.text(next),
+                    LogAddress.text(position),
+                    LogAddress.text(log.synced())));
     waiting = false;
     try {
       index.checkpoint();
-      position = Math.max(0, index.position(index.committed()));
+      position = next;
       postponed = false;
     } catch (NoSpaceException e) {
       if (!postponed) {

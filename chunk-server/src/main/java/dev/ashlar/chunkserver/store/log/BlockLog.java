@@ -11,6 +11,7 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.errors.Invariant;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
@@ -178,6 +179,7 @@ public final class BlockLog {
    */
   public void append(ByteBuffer... parts) throws IOException {
     Segment segment = requireNonNull(active);
+    requireUnsynced(tail);
     long bytes = SegmentFile.remaining(parts);
     int pad = (int) (LogRecord.align(bytes) - bytes);
     ByteBuffer[] all = parts;
@@ -291,8 +293,35 @@ public final class BlockLog {
     }
   }
 
+  /** Durably cuts the torn tail off a segment, during recovery. */
+  public void truncate(long address) throws IOException {
+    requireUnsynced(address);
+    SegmentFile file = requireNonNull(segment(LogAddress.segment(address))).file();
+    file.truncate(LogAddress.position(address));
+    file.sync(); // or another power cut could mix the old records with new ones
+  }
+
+  /** Deletes a segment that was never synced, during recovery. */
+  public void dropUnsynced(Segment segment) throws IOException {
+    requireUnsynced(LogAddress.of(segment.id(), 0));
+    drop(segment);
+  }
+
+  /** Synced records may have been acknowledged, so they are never overwritten or cut off. */
+  private void requireUnsynced(long address) {
+    Invariant.check(
+        address >= synced,
+        () ->
+            "The log is to be changed at %s, but is synced up to %s"
+                .formatted(LogAddress.text(address), LogAddress.text(synced)));
+  }
+
   /** Deletes a segment that has no references and no readers. */
   public void drop(Segment segment) throws IOException {
+    Invariant.check(
+        !isActive(segment.id()),
+        () -> SegmentName.of(segment.id()) + " is to be deleted, but is still being written");
+    skipIdsBelow(segment.id() + 1); // holes that wait for this segment must not hit a later one
     segments.remove(segment.id());
     segment.file().close();
     io.delete(SegmentName.of(segment.id()));

@@ -49,6 +49,15 @@ public final class ExtentLists {
     return merged;
   }
 
+  /** The sum of the lengths. */
+  public static int bytes(List<Extent> extents) {
+    int sum = 0;
+    for (Extent e : extents) {
+      sum += e.length();
+    }
+    return sum;
+  }
+
   /** The first {@code length} bytes. */
   public static List<Extent> prefix(List<Extent> extents, int length) {
     return slice(extents, 0, length);
