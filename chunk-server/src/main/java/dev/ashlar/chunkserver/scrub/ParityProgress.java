@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param startMs of the current or latest pass, ms since 1970
  * @param after the last block that the pass has dealt with, null before the first
- * @param mismatched this disk's blocks of chunks whose parity does not match
+ * @param mismatched this disk's blocks of chunks whose parity an earlier release found wrong and
+ *     could not repair. The next comparison repairs and removes them
  * @param comparedBelow the blocks that were sealed in earlier log segments need no comparison
  * @param nextComparedBelow the value of {@code comparedBelow} after this pass, as far as it has
  *     come; {@link #NOT_BEGUN} before its first step

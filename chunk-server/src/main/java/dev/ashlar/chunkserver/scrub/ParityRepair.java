@@ -5,14 +5,12 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.ScrubReply;
-import dev.ashlar.protocol.message.ScrubReport;
 import dev.ashlar.protocol.message.ScrubRequest;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -54,14 +52,11 @@ public record ParityRepair(ParityVerifier verifier, Leader leader, Supplier<Stri
     return leader.call(new ScrubRequest.Locate(group, chunk), ScrubReply.Located.class);
   }
 
-  /**
-   * Checks a chunk and requests any repair. Returns false if its parity is wrong and the cluster's
-   * feature level cannot repair it.
-   */
-  boolean run(Policy policy, ChunkPlace chunk) throws AshlarException {
+  /** Checks a chunk and requests any repair. */
+  void run(Policy policy, ChunkPlace chunk) throws AshlarException {
     int[] roots = verifier.parityRoots(policy, chunk);
     if (Arrays.equals(roots, 0, policy.m(), chunk.roots(), policy.k(), policy.width())) {
-      return true;
+      return;
     }
     String name = Long.toHexString(chunk.chunk());
     if (!Arrays.equals(roots, verifier.parityRoots(policy, chunk))) {
@@ -70,15 +65,10 @@ public record ParityRepair(ParityVerifier verifier, Leader leader, Supplier<Stri
     }
     var correction =
         new ScrubRequest.CorrectParity(chunk.group(), chunk.chunk(), chunk.version(), roots);
-    if (!Calls.attempt(() -> leader.call(correction), ErrorCode.UNSUPPORTED_VERSION)) {
-      LOG.error(
-          "The parity of chunk {} does not match its data. {}", name, ScrubReport.MISMATCH_REMEDY);
-      return false;
-    }
+    var _ = leader.call(correction);
     LOG.warn(
         "The parity of chunk {} does not match its data and will be rebuilt. Its writer may have faulty memory",
         name);
-    return true;
   }
 
   /** Checks a chunk whose rebuild gave an unexpected result, without waiting for the scrub. */
@@ -88,21 +78,20 @@ public record ParityRepair(ParityVerifier verifier, Leader leader, Supplier<Stri
     List<BlockPlace> places = new ArrayList<>(task.sources());
     places.set(block.index(), new BlockPlace(ownAddress.get(), task.disk(), false));
     try {
-      var _ =
-          run(
-              plan.policy(),
-              new ChunkPlace(
-                  0,
-                  block.chunk(),
-                  block.version(),
-                  0,
-                  task.storedLength(),
-                  task.storedLength(),
-                  task.group(),
-                  0,
-                  places,
-                  task.roots(),
-                  task.token()));
+      run(
+          plan.policy(),
+          new ChunkPlace(
+              0,
+              block.chunk(),
+              block.version(),
+              0,
+              task.storedLength(),
+              task.storedLength(),
+              task.group(),
+              0,
+              places,
+              task.roots(),
+              task.token()));
     } catch (AshlarException e) {
       LOG.info("Cannot check the parity of {} now: {}", block, e.getMessage());
     }

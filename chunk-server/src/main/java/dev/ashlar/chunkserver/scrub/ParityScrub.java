@@ -14,9 +14,7 @@ import dev.ashlar.protocol.message.ScrubReport;
 import dev.ashlar.protocol.message.ScrubReport.Activity;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
@@ -41,9 +39,6 @@ public final class ParityScrub {
 
   /** Bounds the lookups at the leader when chunks are tiny. */
   private static final long MIN_CHUNK_MS = 5;
-
-  /** Unrepaired mismatches that a disk remembers and reports; further ones are only logged. */
-  private static final int MAX_MISMATCHES = 100;
 
   private final Path directory;
   private final BlockStore store;
@@ -169,9 +164,8 @@ public final class ParityScrub {
     }
     pace.charge(chunk.storedLength(), reason());
     try {
-      boolean matches = repair.run(policy, chunk);
-      state = matches ? state : state.repeatingFrom(segment);
-      note(key, matches);
+      repair.run(policy, chunk);
+      forgetMismatch(key);
       return Outcome.DONE;
     } catch (AshlarException e) {
       LOG.debug("Cannot compare the parity of {}: {}", key, e.getMessage());
@@ -190,14 +184,11 @@ public final class ParityScrub {
     return policy.m() > 0 && responsibleIndex(policy, block.chunk()) == block.index();
   }
 
-  private void note(BlockKey block, boolean matches) {
-    List<BlockKey> mismatched = new ArrayList<>(state.mismatched());
-    mismatched.remove(block);
-    if (!matches && mismatched.size() < MAX_MISMATCHES) {
-      mismatched.add(block);
-    }
-    if (!mismatched.equals(state.mismatched())) {
-      state = state.withMismatched(mismatched);
+  private void forgetMismatch(BlockKey block) {
+    if (state.mismatched().contains(block)) {
+      state =
+          state.withMismatched(
+              state.mismatched().stream().filter(other -> !other.equals(block)).toList());
       save();
     }
   }
@@ -206,7 +197,7 @@ public final class ParityScrub {
   public void forgetDeleted() throws AshlarException {
     for (BlockKey block : state.mismatched()) {
       if (!Calls.attempt(() -> store.stat(block), ErrorCode.VERSION_GONE)) {
-        note(block, true);
+        forgetMismatch(block);
       }
     }
   }

@@ -53,8 +53,6 @@ final class FakeMaster implements AutoCloseable {
   private int refused;
   volatile long scrubRequest;
 
-  volatile boolean correctsParity = true;
-
   /** The parity roots that servers sent, by chunk id. */
   final Map<Long, int[]> corrections = new ConcurrentHashMap<>();
 
@@ -109,12 +107,8 @@ final class FakeMaster implements AutoCloseable {
           request.reply(new MasterReply.Done());
         }
         case ScrubRequest.CorrectParity c -> {
-          if (correctsParity) {
-            corrections.put(c.chunk(), c.parityRoots());
-            request.reply(new MasterReply.Done());
-          } else {
-            request.fail(ErrorCode.UNSUPPORTED_VERSION, "needs feature level 4");
-          }
+          corrections.put(c.chunk(), c.parityRoots());
+          request.reply(new MasterReply.Done());
         }
         case ScrubRequest.Locate l ->
             request.reply(chunks.getOrDefault(l.chunk(), new ScrubReply.Located("", null)));

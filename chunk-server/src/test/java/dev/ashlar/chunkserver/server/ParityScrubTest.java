@@ -1,12 +1,13 @@
 package dev.ashlar.chunkserver.server;
 
-import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
+import dev.ashlar.chunkserver.scrub.ParityProgress;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.storage.ChecksummedFile;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.MasterReply.Task;
@@ -15,7 +16,6 @@ import dev.ashlar.protocol.message.ScrubReply;
 import dev.ashlar.protocol.message.ScrubReport;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -37,7 +37,6 @@ class ParityScrubTest {
   @BeforeEach
   void createFixture() throws IOException {
     f = new ServerFixture(dir);
-    f.master.correctsParity = false;
   }
 
   @AfterEach
@@ -46,7 +45,7 @@ class ParityScrubTest {
   }
 
   @Test
-  void requestedScrubFindsExactlyTheWrongChunksAndRemembersThem() throws Exception {
+  void requestedScrubFindsExactlyTheWrongChunks() throws Exception {
     server = f.start(f.config("s", 5));
     List<Long> wrong = new ArrayList<>();
     long id = 0;
@@ -61,23 +60,24 @@ class ParityScrubTest {
 
     f.master.scrubRequest = 5;
     Heartbeat done = f.master.heartbeat("s", ParityScrubTest::finished);
-    assertEquals(wrong, mismatched(done), f.toString());
+    assertEquals(Set.copyOf(wrong), f.master.corrections.keySet(), f.toString());
     assertEquals(1, done.disks().stream().mapToLong(d -> d.scrub().skippedChunks()).sum());
     assertEquals(List.of(), f.master.allBad());
-
-    f.stop(server);
-    f.master.scrubRequest = 0;
-    server = f.start(f.config("s", 5));
-    assertEquals(wrong, mismatched(f.master.heartbeat("s", ParityScrubTest::finished)));
   }
 
   @Test
-  void backgroundScrubReportsAMismatchUntilTheChunkIsDeleted() throws Exception {
-    ChunkServerConfig config = f.config("s", 5);
-    server =
-        f.start(
-            with(config, "timing", with(config.timing(), "scrubPeriod", Duration.ofMillis(400))));
+  void storedMismatchIsReportedUntilTheChunkIsDeleted() throws Exception {
+    server = f.start(f.config("s", 5));
     List<BlockPlace> places = store(7, "rs-3-2", 200_000, true);
+    Path file = Path.of(server.disks().getFirst().path(), "parity.scrub");
+    f.stop(server);
+    List<BlockKey> found = List.of(new BlockKey(7, 1, 0));
+    long nowMs = System.currentTimeMillis();
+    new ChecksummedFile<>(file, ParityProgress.class)
+        .write(
+            new ParityProgress(
+                0, ScrubReport.Activity.IDLE, nowMs, nowMs, null, 0, 0, found, 0, 0));
+    server = f.start(f.config("s", 5));
     f.master.heartbeat("s", h -> mismatched(h).equals(List.of(7L)));
 
     for (int i = 0; i < places.size(); i++) {
@@ -89,8 +89,7 @@ class ParityScrubTest {
   }
 
   @Test
-  void aClusterThatCanRepairGetsTheRightRootsAndNoMismatch() throws Exception {
-    f.master.correctsParity = true;
+  void leaderGetsTheRightRootsAndNoMismatch() throws Exception {
     server = f.start(f.config("s", 5));
     store(1, "rs-3-2", 800_001, false);
     store(2, "rs-3-2", 800_001, true);

@@ -12,8 +12,7 @@ package dev.ashlar.protocol.message;
 public record ScrubReport(
     Pass checksums, Pass parity, long damagedBlocks, long skippedChunks, long[] mismatchedChunks) {
   /** The advice for mismatches that the scrub found before the cluster could repair them. */
-  public static final String MISMATCH_REMEDY =
-      "Finish the upgrade with 'ashlar upgrade', then 'ashlar scrub start' repairs them";
+  public static final String MISMATCH_REMEDY = "Run 'ashlar scrub start', which repairs them";
 
   /**
    * Progress of one kind of pass.
