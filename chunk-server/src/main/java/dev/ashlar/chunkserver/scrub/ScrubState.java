@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.scrub;
 
+import dev.ashlar.chunkserver.migration.OldScrubState;
 import dev.ashlar.chunkserver.scrub.ScrubPace.Reason;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.protocol.BlockKey;
@@ -66,6 +67,7 @@ record ScrubState(Pass pass, long completedMs, long request, long earlyMs, List<
     Properties p = new Properties();
     try (Reader r = Files.newBufferedReader(directory.resolve(FILE))) {
       p.load(r);
+      OldScrubState.convert(p);
       return new ScrubState(
           pass(p, nowMs),
           number(p, "last"),
@@ -77,23 +79,14 @@ record ScrubState(Pass pass, long completedMs, long request, long earlyMs, List<
     }
   }
 
-  /** Releases before 0.7.0 keep a pass after damage or on request beside the regular one. */
   private static Pass pass(Properties p, long nowMs) {
-    String prefix = p.containsKey("search-start") ? "search-" : "";
-    Reason reason = Reason.valueOf(p.getProperty("reason", Reason.PERIOD.name()));
-    if (!prefix.isEmpty()) {
-      reason =
-          Boolean.parseBoolean(p.getProperty("search-requested")) ? Reason.REQUEST : Reason.DAMAGE;
-    }
-    long chunk = number(p, prefix + "chunk");
+    long chunk = number(p, "chunk");
     return new Pass(
-        reason,
-        Math.min(number(p, prefix + "start"), nowMs), // the clock may have been set back
-        chunk == 0
-            ? null
-            : new BlockKey(chunk, number(p, prefix + "version"), (int) number(p, prefix + "index")),
-        number(p, prefix + "done"),
-        Boolean.parseBoolean(p.getProperty(prefix + "waiting")));
+        Reason.valueOf(p.getProperty("reason", Reason.PERIOD.name())),
+        Math.min(number(p, "start"), nowMs), // the clock may have been set back
+        chunk == 0 ? null : new BlockKey(chunk, number(p, "version"), (int) number(p, "index")),
+        number(p, "done"),
+        Boolean.parseBoolean(p.getProperty("waiting")));
   }
 
   private static List<BlockKey> blocks(String text) {
