@@ -520,8 +520,7 @@ public final class PosixFileSystem implements Closeable {
 
   /**
    * Reports the changes of names and attributes from now on, including this client's own. While
-   * there are none, it costs one request in 15 s. Masters before 0.7.0 also report changes of
-   * content, and are asked every 2 s.
+   * there are none, it costs one request in 15 s.
    */
   public ChangeWatcher watchMetadata(long inode, ChangeWatcher.Scope scope) throws AshlarException {
     writeBack.order(false);

@@ -64,7 +64,7 @@ class JournalWriterTest {
     return (address, message, payload, timeout) ->
         switch (message) {
           case MasterRequest.Submit m when m.command() instanceof JournalCommand.OpenJournal ->
-              reply(new JournalReply.JournalOpened(journal()));
+              reply(new JournalReply.JournalOpened(journal(), false));
           case JournalRequest.ConfirmJournal _ -> reply(new MasterReply.Done());
           case ReplicaRequest.AppendJournal m -> append(m.disk(), payload);
           default -> real.send(address, message, payload, timeout);

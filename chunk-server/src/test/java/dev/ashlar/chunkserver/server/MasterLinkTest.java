@@ -148,7 +148,24 @@ class MasterLinkTest {
             throw new OutOfMemoryError("unable to create native thread");
           }
           return new MasterRequest.Heartbeat(
-              "s1", "", "", 1, List.of(), batch.results(), batch.bad(), 0, 1, new long[0], 0);
+              "s1",
+              "",
+              "",
+              1,
+              List.of(),
+              batch.results(),
+              batch.bad(),
+              0,
+              1,
+              new long[0],
+              0,
+              0,
+              "",
+              List.of(),
+              List.of(),
+              0,
+              false,
+              "");
         };
     Consumer<MasterReply.Orders> orders =
         _ -> {

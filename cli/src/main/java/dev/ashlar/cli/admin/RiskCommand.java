@@ -49,7 +49,7 @@ public final class RiskCommand extends DescribedCommand {
   /**
    * The components are the JSON fields.
    *
-   * @param absorption null if the leader is older than 0.7.0
+   * @param absorption null if the loss names no disk, or the leader has no estimate
    */
   record Result(
       boolean safe,

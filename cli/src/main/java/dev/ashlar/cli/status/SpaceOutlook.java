@@ -7,7 +7,7 @@ import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorRequest;
 import java.util.List;
 
-/** Asks the leader about losses and pending work. Masters before 0.7.0 report none. */
+/** Asks the leader about losses and pending work. */
 public final class SpaceOutlook {
   private SpaceOutlook() {}
 

@@ -40,7 +40,7 @@ import java.util.stream.IntStream;
  * An in-memory cluster for fsck. Files use rs-2-1, with block i on disk 10 + i. Only the methods
  * that fsck calls concurrently are synchronized.
  */
-final class FakeFsckCluster implements FsckCluster {
+final class FakeFsckCluster implements MinimalFsckCluster {
   static final Policy POLICY = Policy.parse("rs-2-1");
   static final int LENGTH = 300_000;
   private static final BlockToken TOKEN =
@@ -196,7 +196,7 @@ final class FakeFsckCluster implements FsckCluster {
     Runnable change = beforeRecheck;
     beforeRecheck = () -> {};
     change.run();
-    return FsckCluster.super.inspect(group, chunk);
+    return MinimalFsckCluster.super.inspect(group, chunk);
   }
 
   /** Adds a file that refers {@code times} times to the first chunk of {@code source}. */

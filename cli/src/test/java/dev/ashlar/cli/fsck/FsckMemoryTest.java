@@ -84,7 +84,7 @@ final class FsckMemoryTest {
   }
 
   /** File n has chunk n, and is otherwise like the only file of a template cluster. */
-  private static final class Generated implements FsckCluster {
+  private static final class Generated implements MinimalFsckCluster {
     private final FakeFsckCluster template = new FakeFsckCluster();
 
     Generated() {

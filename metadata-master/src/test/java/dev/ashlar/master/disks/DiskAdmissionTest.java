@@ -217,6 +217,8 @@ class DiskAdmissionTest {
         "",
         null,
         new FileSystemReport(disk, mount, 1, 1),
+        null,
+        false,
         null);
   }
 
@@ -236,7 +238,10 @@ class DiskAdmissionTest {
         2,
         "",
         blank,
-        List.of());
+        List.of(),
+        0,
+        false,
+        "");
   }
 
   private void apply(LogCommand command) {

@@ -21,8 +21,8 @@ class LiveTrafficTest {
 
   @Test
   void sumsServersAndForgetsThoseThatStopReporting() {
-    history.report(new ReportTraffic("a", 10, 1, 1000));
-    history.report(new ReportTraffic("b", 20, 2, 5000));
+    history.report(new ReportTraffic("a", 10, 1, 1000, 0, 0, 0, 0));
+    history.report(new ReportTraffic("b", 20, 2, 5000, 0, 0, 0, 0));
     run(5);
     assertEquals(
         List.of(new Sample(5000, 30, 3, 7), new Sample(3000, 30, 3, 7), new Sample(1000, 20, 2, 7)),
@@ -37,8 +37,8 @@ class LiveTrafficTest {
 
   @Test
   void burstBetweenTwoSamplesIsAveraged() {
-    history.report(new ReportTraffic("a", 100, 10, 1000));
-    history.report(new ReportTraffic("a", 0, 0, 1000));
+    history.report(new ReportTraffic("a", 100, 10, 1000, 0, 0, 0, 0));
+    history.report(new ReportTraffic("a", 0, 0, 1000, 0, 0, 0, 0));
     run(1);
     assertEquals(List.of(new Sample(1000, 50, 5, 7)), history.activity(Map.of()).history());
   }

@@ -79,7 +79,10 @@ public final class FakeServer {
             FeatureLevel.LATEST,
             "",
             List.of(),
-            List.of());
+            List.of(),
+            0,
+            false,
+            "");
     results.clear();
     bad.clear();
     return h;

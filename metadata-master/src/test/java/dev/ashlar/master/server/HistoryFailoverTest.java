@@ -79,7 +79,7 @@ final class HistoryFailoverTest {
 
     // The loss of a disk takes free space away, but not the forecast's capacity.
     nowMs += HistoryPeriod.DAY.stepMs();
-    c.call(new MonitorRequest.ReportTraffic("s1", DAILY_BYTES, 0, 1000));
+    c.call(new MonitorRequest.ReportTraffic("s1", DAILY_BYTES, 0, 1000, 0, 0, 0, 0));
     await(
         "a point of the new leader",
         () ->

@@ -342,7 +342,8 @@ final class LeaderTest {
                         o.attr().inode(),
                         o.epoch(),
                         ExtentCommand.Allocation.of("mirror-2", 1, 1, false),
-                        new int[0])));
+                        new int[0],
+                        null)));
     assertEquals(ErrorCode.LEASE_LOST, e.code(), "not that its file is gone");
   }
 

@@ -45,7 +45,8 @@ final class SpaceReserveTest {
           assertThrows(
                   AshlarException.class,
                   () ->
-                      client.submit(new AllocateChunks(inode, file.epoch(), ordinary, new int[0])))
+                      client.submit(
+                          new AllocateChunks(inode, file.epoch(), ordinary, new int[0], null)))
               .code());
 
       assertEquals(
@@ -56,7 +57,7 @@ final class SpaceReserveTest {
 
       Command reserved =
           new AllocateChunks(
-              inode, file.epoch(), Allocation.of("mirror-1", 0, 1, true), new int[0]);
+              inode, file.epoch(), Allocation.of("mirror-1", 0, 1, true), new int[0], null);
       ChunkPlace p = ((MasterReply.Allocated) client.submit(reserved)).chunks().getFirst();
       assertTrue(p.blocks().getFirst().reachable());
       assertTrue((p.token().rights() & BlockToken.USE_RESERVE) != 0);

@@ -237,6 +237,6 @@ final class CommitFilesTest {
         ErrorCode.LEASE_LOST,
         w.ask(
             new ExtentCommand.AllocateChunks(
-                commit.inode(), commit.epoch(), ExtentCommand.Allocation.NONE, new int[0])));
+                commit.inode(), commit.epoch(), ExtentCommand.Allocation.NONE, new int[0], null)));
   }
 }

@@ -131,7 +131,7 @@ final class ExtentWorld implements AutoCloseable {
     Allocation one = Allocation.of(policy, slot, 1, false).withGroups(new long[] {group(policy)});
     return seal(
         StateFixture.allocated(
-                w.ask(new AllocateChunks(file.attr().inode(), file.epoch(), one, new int[0])))
+                w.ask(new AllocateChunks(file.attr().inode(), file.epoch(), one, new int[0], null)))
             .getFirst(),
         units);
   }

@@ -260,7 +260,8 @@ class FrozenFilesTest {
   private long reencode(long inode, ExtentCommand.Relocate moves, String policy) {
     var allocation = ExtentCommand.Allocation.of(policy, 0, 1, false).withGroups(new long[] {3});
     Command allocate =
-        new ExtentCommand.AllocateChunks(moves.inode(), moves.epoch(), allocation, new int[0]);
+        new ExtentCommand.AllocateChunks(
+            moves.inode(), moves.epoch(), allocation, new int[0], null);
     var chunk = v.x.seal(StateFixture.allocated(v.w.ask(allocate)).getFirst(), v.read(inode));
     Command relocate =
         new ExtentCommand.Relocate(moves.inode(), moves.epoch(), List.of(chunk), moves.moves());

@@ -52,7 +52,7 @@ class ObjectCommandsTest {
   }
 
   private List<String> events() {
-    var request = new PosixRequest.ReadChanges(position, Attr.ROOT, true, 0, 0, null);
+    var request = new PosixRequest.ReadChanges(position, Attr.ROOT, true, 0, 0, null, false, false);
     PosixReply.ChangePage page =
         w.tables(t ->
             (PosixReply.ChangePage) PosixQueries.evaluate(t, new ChangeReader(), request).reply());

@@ -87,7 +87,7 @@ class PosixStateTest {
 
   private PosixReply.ChangePage changes(long position) {
     return (PosixReply.ChangePage)
-        poll(new PosixRequest.ReadChanges(position, Attr.ROOT, true, 0, 0));
+        poll(new PosixRequest.ReadChanges(position, Attr.ROOT, true, 0, 0, null, false, false));
   }
 
   private Message lock(long lease, List<LockRange> ranges) {
@@ -105,7 +105,7 @@ class PosixStateTest {
       long epoch = epochOf(lease);
       assertTrue(epoch > previous);
       assertEquals(
-          new PosixReply.Recalls(List.of(new PosixReply.Recall(1, epoch))),
+          new PosixReply.Recalls(List.of(new PosixReply.Recall(1, epoch, false))),
           poll(new PosixRequest.AwaitRecalls(lease, NONE, 0)));
       StateFixture.done(w.ask(new Command.ReleaseLease(file, epoch)));
       assertEquals(0, StateFixture.opened(hold(lease, LeaseWish.RECALL)).epoch());

@@ -73,7 +73,8 @@ final class ReplicaFormatsTest {
             assertRow(
                 "150168016e00010e09016104023864060108000a0170",
                 new ProtectionRow.Hold("h", "n", 0, note)),
-        () -> assertEntry("862006020172016800", new TreeCommand.HoldSnapshot(1, "r", "h", "")),
+        () ->
+            assertEntry("862006020172016800", new TreeCommand.HoldSnapshot(1, "r", "h", "", null)),
         () ->
             assertEntry(
                 "862016020172016800010e09016104023864060108000a0170",

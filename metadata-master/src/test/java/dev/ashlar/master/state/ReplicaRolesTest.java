@@ -67,7 +67,7 @@ final class ReplicaRolesTest {
   }
 
   private void hold(long directory, String name, String holder) {
-    done(w.ask(new TreeCommand.HoldSnapshot(directory, name, holder, NOTE)));
+    done(w.ask(new TreeCommand.HoldSnapshot(directory, name, holder, NOTE, null)));
   }
 
   private void round(String name, String holder) {

@@ -98,7 +98,7 @@ class SafetySnapshotsTest {
   void holdOrLockMakesOneOrdinary() {
     long held = take(home, "held");
     long locked = take(home, "locked");
-    done(w.ask(new TreeCommand.HoldSnapshot(home, "held", "me", "")));
+    done(w.ask(new TreeCommand.HoldSnapshot(home, "held", "me", "", null)));
     done(w.ask(new TreeCommand.ReleaseSnapshot(home, "held", "me")));
     done(w.ask(new TreeCommand.LockSnapshot(home, "locked", 60_000, new ClockReading(1, 0, 0, 0))));
     var _ = w.apply(new ContentLogCommand.DropSafetySnapshots(new long[] {held, locked}));
@@ -234,7 +234,8 @@ class SafetySnapshotsTest {
     assertTrue(mayRead(BOB, file) && mayRead(ALICE, frozen));
     assertFalse(mayRead(BOB, frozen));
     refused(ErrorCode.PERMISSION, as(BOB, new TreeCommand.DeleteSnapshot(shared, "s")));
-    refused(ErrorCode.PERMISSION, as(ALICE, new TreeCommand.HoldSnapshot(shared, "s", "me", "")));
+    refused(
+        ErrorCode.PERMISSION, as(ALICE, new TreeCommand.HoldSnapshot(shared, "s", "me", "", null)));
     for (int i = 0; i < 70; i++) {
       var _ = as(BOB, new TreeCommand.CreateSafetySnapshot(shared, "b" + i, 1, 0, 1, 1, 7));
     }
@@ -274,7 +275,7 @@ class SafetySnapshotsTest {
       assertTrue(open.get());
       old.raiseLevel(FeatureLevel.LATEST);
       assertFalse(open.get());
-      done(old.ask(new TreeCommand.HoldSnapshot(Attr.ROOT, "s", "me", "")));
+      done(old.ask(new TreeCommand.HoldSnapshot(Attr.ROOT, "s", "me", "", null)));
       assertFalse(open.get());
     }
   }
@@ -319,7 +320,8 @@ class SafetySnapshotsTest {
     refused(ErrorCode.TOO_LARGE, w.ask(new TreeCommand.CreateSnapshot(home, "more", 1, false, 0)));
     refused(
         ErrorCode.TOO_LARGE, w.ask(new TreeCommand.CreateSnapshot(home, "more", 1, false, safety)));
-    refused(ErrorCode.TOO_LARGE, w.ask(new TreeCommand.HoldSnapshot(home, "safety", "me", "")));
+    refused(
+        ErrorCode.TOO_LARGE, w.ask(new TreeCommand.HoldSnapshot(home, "safety", "me", "", null)));
   }
 
   @Test

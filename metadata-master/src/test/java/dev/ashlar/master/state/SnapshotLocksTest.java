@@ -240,8 +240,8 @@ class SnapshotLocksTest {
   @Test
   void heldSnapshotCannotBeRemovedUntilEveryHoldIsReleased() {
     for (String holder : List.of("job", "job", "second")) {
-      done(w.ask(new HoldSnapshot(home, "s", holder, "")));
-      done(w.ask(new HoldSnapshot(volumes, "db@s", holder, "")));
+      done(w.ask(new HoldSnapshot(home, "s", holder, "", null)));
+      done(w.ask(new HoldSnapshot(volumes, "db@s", holder, "", null)));
     }
     assertAllRefused(ErrorReason.SNAPSHOT_HELD, removals());
     done(w.ask(new ReleaseSnapshot(home, "s", "job")));
@@ -280,7 +280,9 @@ class SnapshotLocksTest {
             new ProtectionRow.Target(home, "s"), new ProtectionRow.Target(volumes, "other@s"))) {
       long directory = foreign.directory();
       refused(ErrorCode.PERMISSION, lock(directory, foreign.name(), 2 * DAY));
-      refused(ErrorCode.PERMISSION, w.ask(new HoldSnapshot(directory, foreign.name(), "job", "")));
+      refused(
+          ErrorCode.PERMISSION,
+          w.ask(new HoldSnapshot(directory, foreign.name(), "job", "", null)));
       refused(ErrorCode.PERMISSION, w.ask(new ReleaseSnapshot(directory, foreign.name(), "job")));
       refused(
           ErrorCode.PERMISSION,
@@ -293,11 +295,13 @@ class SnapshotLocksTest {
   @Test
   void locksAndHoldsAreBounded() {
     for (int i = 0; i <= 16; i++) {
-      Message reply = w.ask(new HoldSnapshot(home, "s", "job" + i, ""));
+      Message reply = w.ask(new HoldSnapshot(home, "s", "job" + i, "", null));
       assertEquals(i == 16, reply instanceof ErrorReply);
     }
-    refused(ErrorCode.INVALID, w.ask(new HoldSnapshot(volumes, "db@s", "two words", "")));
-    refused(ErrorCode.TOO_LARGE, w.ask(new HoldSnapshot(volumes, "db@s", "job", "x".repeat(513))));
+    refused(ErrorCode.INVALID, w.ask(new HoldSnapshot(volumes, "db@s", "two words", "", null)));
+    refused(
+        ErrorCode.TOO_LARGE,
+        w.ask(new HoldSnapshot(volumes, "db@s", "job", "x".repeat(513), null)));
     for (int i = 0; i < 1_008; i++) {
       w.touch(volumes, "db@" + i);
       done(lock(volumes, "db@" + i, DAY));
@@ -314,7 +318,7 @@ class SnapshotLocksTest {
         w.ask(new CreateLockedSnapshot(create(ReceiveMarker.NAME, 0), DAY, at(0))));
     x.ask(TreeReply.SnapshotPage.class, create(ReceiveMarker.NAME, 0));
     StateFixture.refused(
-        ErrorCode.INVALID, w.ask(new HoldSnapshot(home, ReceiveMarker.NAME, "job", "")));
+        ErrorCode.INVALID, w.ask(new HoldSnapshot(home, ReceiveMarker.NAME, "job", "", null)));
     done(w.ask(new DeleteSnapshot(home, ReceiveMarker.NAME)));
   }
 
@@ -335,7 +339,7 @@ class SnapshotLocksTest {
     if (file != null) {
       x.ask(TreeReply.SnapshotPage.class, new CreateLockedSnapshot(create("t", 0), 9 * DAY, at(0)));
       done(lock(volumes, "db@s", DAY));
-      done(w.ask(new HoldSnapshot(volumes, "db@s", "job", "note")));
+      done(w.ask(new HoldSnapshot(volumes, "db@s", "job", "note", null)));
       done(w.ask(new HoldSnapshotForSend(home, "s", clientLease())));
       endLocks(3 * DAY);
       done(w.ask(new ReleaseSnapshot(volumes, "db@s", "job")));

@@ -297,7 +297,7 @@ final class StateFixture implements AutoCloseable {
         Allocation.of(policy.toString(), 0, chunks, false)
             .withGroups(LongStream.generate(() -> group).limit(chunks).toArray());
     List<ChunkPlace> places =
-        allocated(ask(new ExtentCommand.AllocateChunks(inode, o.epoch(), all, new int[0])));
+        allocated(ask(new ExtentCommand.AllocateChunks(inode, o.epoch(), all, new int[0], null)));
     CommitFiles.File content =
         new CommitFiles.File(
             new CommitFiles.Leased(inode, o.epoch(), ExtentCommand.LATEST, true),

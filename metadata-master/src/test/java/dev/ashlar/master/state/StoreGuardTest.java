@@ -196,7 +196,7 @@ class StoreGuardTest {
   @ValueSource(longs = {HOST, ADMIN, MASTER})
   void unlimitedCallerChangesAStoreWithoutALock(long client) {
     w.session = client;
-    done(w.ask(new TreeCommand.HoldSnapshot(dir, "vm@s", "holder", "")));
+    done(w.ask(new TreeCommand.HoldSnapshot(dir, "vm@s", "holder", "", null)));
     v.write(data, 0, 1);
     v.file("vm@.index-1", 1);
     allowed(

@@ -87,7 +87,7 @@ public interface DiskHome extends AutoCloseable {
   void resetIndex() throws IOException;
 
   /**
-   * Records a clean close, which lets releases before 0.4.0 use the index after a reboot. Doing
+   * Records a clean close, which lets the next start keep the cached pages of the index. Doing
    * nothing is safe.
    */
   default void markIndexClean() throws IOException {}

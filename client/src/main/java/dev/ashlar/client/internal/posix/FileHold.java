@@ -76,7 +76,6 @@ final class FileHold {
   Opened request(LeaseWish wish, boolean freeing) throws AshlarException {
     Duration limit = services.config().masterDeadline();
     long deadlineNs = services.world().nanoTime() + limit.toNanos();
-    long seams = 0;
     Attr seen = null;
     while (true) {
       long endNs = deadlineNs;
@@ -89,11 +88,9 @@ final class FileHold {
         PosixCommand urge = new PosixCommand.UrgeRecall(hold, inode);
         services.masters().run(urge);
       }
-      long seamsBefore = seams;
-      seams = seams();
       boolean changed = seen != null && seen.changedNs() != opened.attr().changedNs();
       seen = opened.attr();
-      if (changed || seams < seamsBefore) {
+      if (changed) {
         deadlineNs = services.world().nanoTime() + limit.toNanos();
       } else if (services.world().nanoTime() - deadlineNs >= 0) {
         throw new AshlarException(
@@ -105,15 +102,6 @@ final class FileHold {
                 + " s: check that client, then retry");
       }
     }
-  }
-
-  /**
-   * A holder of release 0.6.0 lowers this count before it hands the file over. It is 0 for a client
-   * that may not read the file.
-   */
-  private long seams() throws AshlarException {
-    return Calls.orElse(
-        () -> services.masters().usage(inode).usage().seams(), 0L, ErrorCode.PERMISSION);
   }
 
   private Opened attempt(long clientLease, LeaseWish wish, long deadlineNs) throws AshlarException {

@@ -38,7 +38,8 @@ class KeepAliveTest {
       }
       renewed = (ExtentRequest.Renew) message;
       return CompletableFuture.completedFuture(
-          new RpcReply(new MasterReply.Alive(new long[0]), Unpooled.EMPTY_BUFFER));
+          new RpcReply(
+              new MasterReply.Alive(new long[0], new long[0], new long[0]), Unpooled.EMPTY_BUFFER));
     }
   }
 

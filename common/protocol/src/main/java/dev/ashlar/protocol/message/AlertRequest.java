@@ -76,8 +76,7 @@ public sealed interface AlertRequest extends MonitorRequest.Alert {
    *
    * @param results of the deliveries that no leader has heard of yet
    * @param outageSinceMs when the outage began that this notifier has reported; 0 if none did
-   * @param readsBulletins asks for an {@link AlertReply.Dispatch} instead. A leader before 0.7.0
-   *     ignores it
+   * @param readsBulletins asks for an {@link AlertReply.Dispatch} instead
    */
   @Tag(5117)
   @Needs(Privilege.SERVER)
@@ -93,11 +92,6 @@ public sealed interface AlertRequest extends MonitorRequest.Alert {
 
     /** The one problem that notifiers send by themselves. */
     public static final String OUTAGE = "NO_LEADER";
-
-    public PollDeliveries(
-        boolean master, String name, String host, List<Result> results, long outageSinceMs) {
-      this(master, name, host, results, outageSinceMs, false);
-    }
   }
 
   /**

@@ -59,11 +59,7 @@ public sealed interface ChunkReply extends Message {
    */
   @Tag(605)
   record ServerState(String server, List<MasterRequest.DiskReport> disks, String progress)
-      implements ChunkReply {
-    public ServerState(String server, List<MasterRequest.DiskReport> disks) {
-      this(server, disks, "");
-    }
-  }
+      implements ChunkReply {}
 
   /**
    * The end of a fenced journal replica.

@@ -88,9 +88,6 @@ public sealed interface ExtentCommand extends Command.Extension {
       @Nullable Reservation reservation,
       @Nullable Detour detour)
       implements ExtentCommand {
-    public AllocateChunks(long inode, long epoch, Allocation allocation, int[] discardSlots) {
-      this(inode, epoch, allocation, discardSlots, null);
-    }
 
     public AllocateChunks(
         long inode,

@@ -10,11 +10,7 @@ public sealed interface JournalReply extends MasterReply.Journal {
    * @param ssd whether the limits for SSDs apply: all replicas are SSDs, and quotas have the space
    */
   @Tag(2150)
-  record JournalOpened(ChunkPlace place, boolean ssd) implements JournalReply {
-    public JournalOpened(ChunkPlace place) {
-      this(place, false);
-    }
-  }
+  record JournalOpened(ChunkPlace place, boolean ssd) implements JournalReply {}
 
   /**
    * An open journal.

@@ -72,15 +72,7 @@ public sealed interface MasterReply extends Message {
    * @param ailing the disks to read last
    */
   @Tag(313)
-  record Alive(long[] lost, long[] lapsed, long[] ailing) implements MasterReply {
-    public Alive(long[] lost, long[] lapsed) {
-      this(lost, lapsed, new long[0]);
-    }
-
-    public Alive(long[] lost) {
-      this(lost, new long[0]);
-    }
-  }
+  record Alive(long[] lost, long[] lapsed, long[] ailing) implements MasterReply {}
 
   @Tag(314)
   record TokenReply(BlockToken token) implements MasterReply {}
@@ -139,69 +131,7 @@ public sealed interface MasterReply extends Message {
       @Nullable SlowDisk slowDisk,
       String release,
       String storeFull)
-      implements MasterReply {
-    public Introduced(
-        String name,
-        long incarnation,
-        boolean formed,
-        String raftGroup,
-        long callerKnownAs,
-        List<KnownMaster> founders,
-        String restoredFrom,
-        int featureLevel,
-        long clockMs,
-        boolean encrypted,
-        boolean diskFull) {
-      this(
-          name,
-          incarnation,
-          formed,
-          raftGroup,
-          callerKnownAs,
-          founders,
-          restoredFrom,
-          featureLevel,
-          clockMs,
-          encrypted,
-          diskFull,
-          null,
-          "",
-          "");
-    }
-
-    public Introduced(
-        String name,
-        long incarnation,
-        boolean formed,
-        String raftGroup,
-        long callerKnownAs,
-        List<KnownMaster> founders,
-        String restoredFrom,
-        int featureLevel) {
-      this(
-          name,
-          incarnation,
-          formed,
-          raftGroup,
-          callerKnownAs,
-          founders,
-          restoredFrom,
-          featureLevel,
-          0,
-          false,
-          false);
-    }
-
-    public Introduced(
-        String name,
-        long incarnation,
-        boolean formed,
-        String raftGroup,
-        long callerKnownAs,
-        List<KnownMaster> founders) {
-      this(name, incarnation, formed, raftGroup, callerKnownAs, founders, "", 0);
-    }
-  }
+      implements MasterReply {}
 
   /** Replies about backup and restore. */
   sealed interface Recovery extends MasterReply permits RecoveryReply {}
@@ -276,76 +206,6 @@ public sealed interface MasterReply extends Message {
       long[] hung,
       boolean rebuilding)
       implements MasterReply {
-    public Orders(
-        long cluster,
-        List<TokenKey> keys,
-        List<Task> tasks,
-        long[] wanted,
-        List<String> masters,
-        long clockMs,
-        byte[] stamp,
-        List<DiskHold> held,
-        long scrubRequest,
-        List<Probe> probes,
-        int featureLevel,
-        long[] hung) {
-      this(
-          cluster,
-          keys,
-          tasks,
-          wanted,
-          masters,
-          clockMs,
-          stamp,
-          held,
-          scrubRequest,
-          probes,
-          featureLevel,
-          hung,
-          false);
-    }
-
-    public Orders(
-        long cluster,
-        List<TokenKey> keys,
-        List<Task> tasks,
-        long[] wanted,
-        List<String> masters,
-        long clockMs,
-        byte[] stamp,
-        List<DiskHold> held,
-        long scrubRequest,
-        List<Probe> probes,
-        int featureLevel) {
-      this(
-          cluster,
-          keys,
-          tasks,
-          wanted,
-          masters,
-          clockMs,
-          stamp,
-          held,
-          scrubRequest,
-          probes,
-          featureLevel,
-          new long[0],
-          false);
-    }
-
-    public Orders(
-        long cluster,
-        List<TokenKey> keys,
-        List<Task> tasks,
-        long[] wanted,
-        List<String> masters,
-        long clockMs,
-        byte[] stamp,
-        List<DiskHold> held,
-        long scrubRequest,
-        List<Probe> probes) {
-      this(cluster, keys, tasks, wanted, masters, clockMs, stamp, held, scrubRequest, probes, 0);
-    }
 
     public Orders(
         long cluster,
@@ -354,7 +214,20 @@ public sealed interface MasterReply extends Message {
         long[] wanted,
         List<String> masters,
         long clockMs) {
-      this(cluster, keys, tasks, wanted, masters, clockMs, new byte[0], List.of(), 0, List.of());
+      this(
+          cluster,
+          keys,
+          tasks,
+          wanted,
+          masters,
+          clockMs,
+          new byte[0],
+          List.of(),
+          0,
+          List.of(),
+          0,
+          new long[0],
+          false);
     }
 
     public Orders withRebuilding(boolean any) {

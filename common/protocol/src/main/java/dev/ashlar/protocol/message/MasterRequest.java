@@ -259,97 +259,6 @@ public sealed interface MasterRequest extends Message {
       boolean encrypted,
       String release)
       implements MasterRequest {
-    public Heartbeat(
-        String server,
-        String address,
-        String domain,
-        long boot,
-        List<DiskReport> disks,
-        List<TaskResult> results,
-        List<BadBlock> bad,
-        int freeSlots,
-        long beat,
-        long[] tasks,
-        long startedMs,
-        int featureLevel,
-        String host,
-        List<BlankDisk> blank,
-        List<Probe.Result> probed,
-        long clockMs,
-        boolean encrypted) {
-      this(
-          server,
-          address,
-          domain,
-          boot,
-          disks,
-          results,
-          bad,
-          freeSlots,
-          beat,
-          tasks,
-          startedMs,
-          featureLevel,
-          host,
-          blank,
-          probed,
-          clockMs,
-          encrypted,
-          "");
-    }
-
-    public Heartbeat(
-        String server,
-        String address,
-        String domain,
-        long boot,
-        List<DiskReport> disks,
-        List<TaskResult> results,
-        List<BadBlock> bad,
-        int freeSlots,
-        long beat,
-        long[] tasks,
-        long startedMs,
-        int featureLevel,
-        String host,
-        List<BlankDisk> blank,
-        List<Probe.Result> probed) {
-      this(
-          server,
-          address,
-          domain,
-          boot,
-          disks,
-          results,
-          bad,
-          freeSlots,
-          beat,
-          tasks,
-          startedMs,
-          featureLevel,
-          host,
-          blank,
-          probed,
-          0,
-          false);
-    }
-
-    public Heartbeat(
-        String server,
-        String address,
-        String domain,
-        long boot,
-        List<DiskReport> disks,
-        List<TaskResult> results,
-        List<BadBlock> bad,
-        int freeSlots,
-        long beat,
-        long[] tasks,
-        long startedMs) {
-      this(
-          server, address, domain, boot, disks, results, bad, freeSlots, beat, tasks, startedMs, 0,
-          "", List.of(), List.of());
-    }
 
     public Heartbeat withDisks(List<DiskReport> reports) {
       return new Heartbeat(
@@ -493,66 +402,9 @@ public sealed interface MasterRequest extends Message {
           found);
     }
 
-    public DiskReport(
-        long disk,
-        String path,
-        DiskState state,
-        long capacityBytes,
-        long usedBytes,
-        long freeBytes,
-        long blocks,
-        String error,
-        @Nullable DiskHistory history,
-        @Nullable FileSystemReport fileSystem,
-        @Nullable ScrubReport scrub,
-        boolean ssd) {
-      this(
-          disk,
-          path,
-          state,
-          capacityBytes,
-          usedBytes,
-          freeBytes,
-          blocks,
-          error,
-          history,
-          fileSystem,
-          scrub,
-          ssd,
-          null);
-    }
-
     /** The condition, or {@link DiskCondition#UNKNOWN}. */
     public DiskCondition measured() {
       return condition == null ? DiskCondition.UNKNOWN : condition;
-    }
-
-    /** Without a label. */
-    public DiskReport(
-        long disk,
-        String path,
-        DiskState state,
-        long capacityBytes,
-        long usedBytes,
-        long freeBytes,
-        long blocks,
-        String error,
-        @Nullable DiskHistory history,
-        @Nullable FileSystemReport fileSystem,
-        @Nullable ScrubReport scrub) {
-      this(
-          disk,
-          path,
-          state,
-          capacityBytes,
-          usedBytes,
-          freeBytes,
-          blocks,
-          error,
-          history,
-          fileSystem,
-          scrub,
-          false);
     }
 
     /** Without the details of an open disk. */
@@ -565,7 +417,20 @@ public sealed interface MasterRequest extends Message {
         long freeBytes,
         long blocks,
         String error) {
-      this(disk, path, state, capacityBytes, usedBytes, freeBytes, blocks, error, null, null, null);
+      this(
+          disk,
+          path,
+          state,
+          capacityBytes,
+          usedBytes,
+          freeBytes,
+          blocks,
+          error,
+          null,
+          null,
+          null,
+          false,
+          null);
     }
   }
 

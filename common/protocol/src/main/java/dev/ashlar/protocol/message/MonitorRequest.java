@@ -13,7 +13,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * A chunk server's client traffic in bytes per second over the last {@code intervalMs}. Idle
    * servers send none. Answered by {@link MasterReply.Done}.
    *
-   * @param reads the reads that were answered in that time; like the next three, 0 before 0.7.0
+   * @param reads the reads that were answered in that time
    * @param readMicros the sum of their times
    */
   @Tag(2400)
@@ -27,11 +27,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
       long readMicros,
       long writes,
       long writeMicros)
-      implements MonitorRequest {
-    public ReportTraffic(String server, long readRate, long writeRate, long intervalMs) {
-      this(server, readRate, writeRate, intervalMs, 0, 0, 0, 0);
-    }
-  }
+      implements MonitorRequest {}
 
   /** Answered by {@link MonitorReply.History}. */
   @Tag(6400)
@@ -71,7 +67,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * by {@link MasterReply.Done}.
    *
    * @param failures the messages for health
-   * @param codes the error code of each failure; empty before 0.7.0
+   * @param codes the error code of each failure, or empty if they are unknown
    */
   @Tag(4190)
   @Needs(Privilege.WRITE_FILES)
@@ -107,14 +103,6 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
       HealthReport.Provisioning totals, long unallocatedSsdBytes, List<VolumeBacklog> backlogs)
       implements MonitorRequest {
     public static final int MAX_BACKLOGS = 100;
-
-    public ReportVolumes(HealthReport.Provisioning totals, long unallocatedSsdBytes) {
-      this(totals, unallocatedSsdBytes, List.of());
-    }
-
-    public ReportVolumes(HealthReport.Provisioning totals) {
-      this(totals, 0);
-    }
   }
 
   /**

@@ -23,11 +23,7 @@ public sealed interface PosixReply extends MasterReply.Posix {
    *
    * @param urgent see {@link PosixCommand.UrgeRecall}
    */
-  record Recall(long hold, long epoch, boolean urgent) {
-    public Recall(long hold, long epoch) {
-      this(hold, epoch, false);
-    }
-  }
+  record Recall(long hold, long epoch, boolean urgent) {}
 
   @Tag(1652)
   record Recalls(List<Recall> recalls) implements PosixReply {}

@@ -38,7 +38,7 @@ public sealed interface PosixRequest extends MasterRequest.Posix {
    * @param exceptClient a session whose changes are left out, or 0
    * @param files if not null, only changes of these inodes, which are sorted
    * @param directoryMoves whether to add the moves of all directories to those
-   * @param metadataOnly whether to leave out changes of content. Masters before 0.7.0 ignore this
+   * @param metadataOnly whether to leave out changes of content
    */
   @Tag(1613)
   @Needs(Privilege.READ_FILES)
@@ -57,32 +57,6 @@ public sealed interface PosixRequest extends MasterRequest.Posix {
 
     /** The maximum length of {@link #files}. */
     public static final int MAX_FILES = 4_096;
-
-    public ReadChanges(
-        long position, long inode, boolean recursive, long exceptClient, int waitMs) {
-      this(position, inode, recursive, exceptClient, waitMs, null);
-    }
-
-    public ReadChanges(
-        long position,
-        long inode,
-        boolean recursive,
-        long exceptClient,
-        int waitMs,
-        long @Nullable [] files) {
-      this(position, inode, recursive, exceptClient, waitMs, files, false);
-    }
-
-    public ReadChanges(
-        long position,
-        long inode,
-        boolean recursive,
-        long exceptClient,
-        int waitMs,
-        long @Nullable [] files,
-        boolean directoryMoves) {
-      this(position, inode, recursive, exceptClient, waitMs, files, directoryMoves, false);
-    }
 
     public ReadChanges from(long next) {
       return new ReadChanges(

@@ -142,11 +142,7 @@ public sealed interface TreeCommand extends Command.Extension {
   @Needs(Privilege.WRITE_FILES)
   record HoldSnapshot(
       long directory, String name, String holder, String note, @OptionalTail @Nullable JobNote job)
-      implements TreeCommand {
-    public HoldSnapshot(long directory, String name, String holder, String note) {
-      this(directory, name, holder, note, null);
-    }
-  }
+      implements TreeCommand {}
 
   /** Holds a snapshot until a client lease ends. Each lease can hold one. */
   @Tag(4103)

@@ -43,11 +43,7 @@ public sealed interface TreeReply extends MasterReply.Tree {
    */
   @Tag(3151)
   record Schedules(List<Schedule> schedules, List<TreeCommand.ConfigureSchedule> settings)
-      implements TreeReply {
-    public Schedules(List<Schedule> schedules) {
-      this(schedules, List.of());
-    }
-  }
+      implements TreeReply {}
 
   /**
    * A changed inode, or a changed entry of a directory. Paths start with a slash, which stands for

@@ -97,7 +97,8 @@ class RecordCodecTest {
         "da 04 0e 00 02 01 02 03 04 ff ff ff ff 80 80 80 08",
         new ChunkReply.BlockData(0, new int[] {0x01020304, -1}, 8 << 20));
     long[] lost = {1, -66, -64};
-    assertGolden("b9 02 07 03 02 83 01 7f 00 00", new MasterReply.Alive(lost));
+    assertGolden(
+        "b9 02 07 03 02 83 01 7f 00 00", new MasterReply.Alive(lost, new long[0], new long[0]));
     // Without its last component, as 0.3.0 sends it.
     assertArrayEquals(
         lost,

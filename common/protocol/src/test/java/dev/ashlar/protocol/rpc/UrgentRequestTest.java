@@ -16,7 +16,7 @@ class UrgentRequestTest {
   private static void answerOnlyRenewals(RpcRequest request) {
     request.payload().release();
     if (request.message() instanceof ExtentRequest.Renew) {
-      request.reply(new MasterReply.Alive(new long[0]));
+      request.reply(new MasterReply.Alive(new long[0], new long[0], new long[0]));
     }
   }
 

@@ -66,7 +66,9 @@ class ParkedPollsTest {
   void watcherWithoutFilesHearsAtOnceOfDirectoryMovesIfItAsks() throws AshlarException {
     long start = metadata.read(ChangeReader::end);
     for (boolean moves : new boolean[] {true, false}) {
-      watch(new PosixRequest.ReadChanges(start, Attr.ROOT, true, 0, 1_000, new long[0], moves));
+      watch(
+          new PosixRequest.ReadChanges(
+              start, Attr.ROOT, true, 0, 1_000, new long[0], moves, false));
     }
     metadata.inspect(t -> polls.round(t, List.copyOf(arrivals), 0));
     submit(new Command.Mkdir(Attr.ROOT, "old", 0755, 0, 0));
@@ -79,7 +81,7 @@ class ParkedPollsTest {
   private void changeForOneSecond(long[] files) throws AshlarException {
     long start = metadata.read(ChangeReader::end);
     for (int i = 0; i < WATCHERS; i++) {
-      watch(new PosixRequest.ReadChanges(start, Attr.ROOT, true, 0, 1_000, files));
+      watch(new PosixRequest.ReadChanges(start, Attr.ROOT, true, 0, 1_000, files, false, false));
     }
     for (nowNs = 0; nowNs <= 1_000 * MS; nowNs += MS) {
       submit(new Command.Mkdir(Attr.ROOT, "d" + nowNs, 0755, 0, 0));

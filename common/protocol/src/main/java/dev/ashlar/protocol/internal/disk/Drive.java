@@ -39,7 +39,7 @@ public record Drive(
       long failedSelfTests,
       long celsius,
       boolean tooHot) {
-    /** With the figures of 0.6.0. */
+    /** With only the figures that the masters' ledger of disks stores. */
     public Smart(boolean failing, long pendingSectors, long reallocatedSectors, long wornPercent) {
       this(failing, pendingSectors, reallocatedSectors, wornPercent, 0, 0, 0, 0, false);
     }

@@ -31,9 +31,7 @@ public final class JobReporter implements AutoCloseable {
       throw e;
     } catch (Exception e) {
       LOG.debug("Cannot report the status of a job, will retry: {}", e.toString());
-      return e instanceof AshlarException refusal
-              && (refusal.code() == ErrorCode.PERMISSION
-                  || refusal.code() == ErrorCode.UNSUPPORTED_VERSION)
+      return e instanceof AshlarException refusal && refusal.code() == ErrorCode.PERMISSION
           ? REFUSED_PERIOD
           : PERIOD;
     }

@@ -43,7 +43,7 @@ public record NotifyTarget(long id, Kind kind, String address, @Nullable TargetO
     return options == null ? TargetOptions.NONE : options;
   }
 
-  /** Whether the target can be stored only from feature level 7. */
+  /** Whether the target is a ping, or has options. */
   public boolean needsOptions() {
     return kind == Kind.PING || !settings().equals(TargetOptions.NONE);
   }
