@@ -4,8 +4,8 @@ import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.chunkserver.config.ChunkServerConfig;
 import dev.ashlar.chunkserver.server.ChunkServer;
-import dev.ashlar.chunkserver.server.ChunkServerConfig;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.master.config.MasterConfig;
 import dev.ashlar.master.server.MasterServer;

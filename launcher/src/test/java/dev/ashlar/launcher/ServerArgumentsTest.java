@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.chunkserver.config.ChunkServerConfig;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;

@@ -1,6 +1,6 @@
 /**
- * The chunk server process around the block stores: request handling, heartbeats, disk monitoring
- * and the master's tasks. It makes no decisions about other servers.
+ * The chunk server process, which wires together the disks, the requests, the heartbeats and the
+ * leader's tasks. It makes no decisions about other servers.
  *
  * <p>A server's threads are named after it: {@code -heartbeat}; {@code -disk-ID} for each disk,
  * which monitors and scrubs it (in addition to the store's writer thread); and, only while there is

@@ -4,8 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.chunkserver.config.ChunkServerConfig.Timing;
 import dev.ashlar.chunkserver.rebuild.Peers;
-import dev.ashlar.chunkserver.server.ChunkServerConfig.Timing;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.erasure.ErasureCode;
 import dev.ashlar.protocol.AshlarException;

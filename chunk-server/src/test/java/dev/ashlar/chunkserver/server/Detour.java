@@ -6,8 +6,8 @@ import java.lang.reflect.Proxy;
 import org.jspecify.annotations.Nullable;
 
 /** Proxies of a store that run a hook before each call, or answer in the store's place. */
-final class Detour {
-  interface Stop {
+public final class Detour {
+  public interface Stop {
     void at(String method, Object[] arguments) throws Exception;
   }
 
@@ -18,7 +18,7 @@ final class Detour {
 
   private Detour() {}
 
-  static BlockStore of(BlockStore store, Stop first) {
+  public static BlockStore of(BlockStore store, Stop first) {
     return answering(
         store,
         (method, arguments) -> {

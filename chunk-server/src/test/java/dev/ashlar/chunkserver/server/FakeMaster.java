@@ -32,7 +32,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
 /** A fake master that hands out keys and tasks, and records the chunk servers' requests. */
-final class FakeMaster implements AutoCloseable {
+public final class FakeMaster implements AutoCloseable {
   static final long CLUSTER = 0x1234;
   volatile int featureLevel = FeatureLevel.LATEST;
   private static final long HOUR_MS = 3_600_000;
@@ -61,7 +61,7 @@ final class FakeMaster implements AutoCloseable {
   volatile byte[] stamp = new byte[0];
   private long nextTask;
 
-  FakeMaster() throws IOException {
+  public FakeMaster() throws IOException {
     try (EventLoops own = EventLoops.create("fake-master", 1)) {
       server =
           RpcServer.start(
@@ -74,7 +74,7 @@ final class FakeMaster implements AutoCloseable {
     }
   }
 
-  String address() {
+  public String address() {
     return server.address().getAddress().getHostAddress() + ":" + server.address().getPort();
   }
 
@@ -147,66 +147,66 @@ final class FakeMaster implements AutoCloseable {
         .withFeatureLevel(featureLevel);
   }
 
-  synchronized void cluster(long id) {
+  public synchronized void cluster(long id) {
     cluster = id;
   }
 
   /** Redirects callers to this leader. With an empty address, this master leads again. */
-  synchronized void leader(String hostPort) {
+  public synchronized void leader(String hostPort) {
     leader = hostPort;
   }
 
-  synchronized void garbage(Predicate<BlockKey> which) {
+  public synchronized void garbage(Predicate<BlockKey> which) {
     garbage = which;
   }
 
-  synchronized void want(long disk) {
+  public synchronized void want(long disk) {
     wanted.add(disk);
   }
 
-  synchronized long taskId() {
+  public synchronized long taskId() {
     return ++nextTask;
   }
 
-  synchronized void order(String to, Task task) {
+  public synchronized void order(String to, Task task) {
     tasks.computeIfAbsent(to, s -> new ArrayList<>()).add(task);
   }
 
-  TaskResult result(long task) throws InterruptedException {
+  public TaskResult result(long task) throws InterruptedException {
     return await("the result of task " + task, () -> results.get(task));
   }
 
-  BadBlock bad(BlockKey block) throws InterruptedException {
+  public BadBlock bad(BlockKey block) throws InterruptedException {
     return await(
         "a report that " + block + " is bad",
         () -> bad.stream().filter(b -> b.block().equals(block)).findFirst().orElse(null));
   }
 
-  synchronized List<BadBlock> allBad() {
+  public synchronized List<BadBlock> allBad() {
     return List.copyOf(bad);
   }
 
   /** Tasks that a later heartbeat reported as neither running nor finished. */
-  synchronized List<Long> unlisted() {
+  public synchronized List<Long> unlisted() {
     return List.copyOf(unlisted);
   }
 
-  synchronized void forget() {
+  public synchronized void forget() {
     last.clear();
     reports.clear();
     bad.clear();
   }
 
   /** Waits until a caller has been redirected to another leader. */
-  void awaitRefusal() throws InterruptedException {
+  public void awaitRefusal() throws InterruptedException {
     var _ = await("a refusal", () -> refused > 0 ? refused : null);
   }
 
-  MasterRequest.Heartbeat heartbeat(String name) throws InterruptedException {
+  public MasterRequest.Heartbeat heartbeat(String name) throws InterruptedException {
     return await("a heartbeat of " + name, () -> last.get(name));
   }
 
-  MasterRequest.Heartbeat heartbeat(String name, Predicate<MasterRequest.Heartbeat> that)
+  public MasterRequest.Heartbeat heartbeat(String name, Predicate<MasterRequest.Heartbeat> that)
       throws InterruptedException {
     return await(
         "a certain heartbeat of " + name,
@@ -216,7 +216,8 @@ final class FakeMaster implements AutoCloseable {
         });
   }
 
-  DiskReport disk(String name, long disk, Predicate<DiskReport> that) throws InterruptedException {
+  public DiskReport disk(String name, long disk, Predicate<DiskReport> that)
+      throws InterruptedException {
     return await(
         "a certain report of disk " + disk,
         () -> {
@@ -230,7 +231,7 @@ final class FakeMaster implements AutoCloseable {
         });
   }
 
-  MasterRequest.BlockReport report(long disk, long group) throws InterruptedException {
+  public MasterRequest.BlockReport report(long disk, long group) throws InterruptedException {
     return await(
         "a block report",
         () ->
@@ -260,7 +261,7 @@ final class FakeMaster implements AutoCloseable {
     }
   }
 
-  BlockToken token(long chunk, long version, long epoch, long group) {
+  public BlockToken token(long chunk, long version, long epoch, long group) {
     return new TokenSigner(1, secret)
         .sign(
             chunk,
@@ -271,7 +272,7 @@ final class FakeMaster implements AutoCloseable {
             System.currentTimeMillis() + HOUR_MS);
   }
 
-  BlockToken readAll() {
+  public BlockToken readAll() {
     return new TokenSigner(1, secret)
         .sign(
             BlockToken.ANY_CHUNK,

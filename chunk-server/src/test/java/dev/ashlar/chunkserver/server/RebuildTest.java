@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.chunkserver.Damage;
+import dev.ashlar.chunkserver.config.ChunkServerConfig;
 import dev.ashlar.chunkserver.rebuild.RebuildPlan;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;

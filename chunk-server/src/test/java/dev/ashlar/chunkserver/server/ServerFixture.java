@@ -2,8 +2,11 @@ package dev.ashlar.chunkserver.server;
 
 import static dev.ashlar.testing.Records.with;
 
-import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
-import dev.ashlar.chunkserver.server.ChunkServerConfig.RebuildLimits;
+import dev.ashlar.chunkserver.config.ChunkServerConfig;
+import dev.ashlar.chunkserver.config.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.config.ChunkServerConfig.RebuildLimits;
+import dev.ashlar.chunkserver.environment.ChunkServerEnvironment;
+import dev.ashlar.chunkserver.environment.RealChunkServerEnvironment;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.rpc.RpcClient;
@@ -24,20 +27,20 @@ import java.util.function.UnaryOperator;
  * Chunk servers with real disks and sockets, a fake master and a client; the random source is
  * seeded and the seed is printed by {@link #toString}.
  */
-final class ServerFixture implements AutoCloseable {
+public final class ServerFixture implements AutoCloseable {
   final long seed = Seed.value();
   final Random random = new Random(seed);
-  final FakeMaster master = new FakeMaster();
-  final TestClient client = new TestClient();
-  final List<ChunkServer> servers = new ArrayList<>();
+  public final FakeMaster master = new FakeMaster();
+  public final TestClient client = new TestClient();
+  public final List<ChunkServer> servers = new ArrayList<>();
   private final List<RpcClient> clients = new ArrayList<>();
   private final Path dir;
 
-  ServerFixture(Path dir) throws IOException {
+  public ServerFixture(Path dir) throws IOException {
     this.dir = dir;
   }
 
-  ChunkServerConfig config(String name, int disks) {
+  public ChunkServerConfig config(String name, int disks) {
     List<DiskDir> dirs = new ArrayList<>();
     for (int i = 0; i < disks; i++) {
       dirs.add(new DiskDir(disk(name, i), 0));
@@ -56,23 +59,23 @@ final class ServerFixture implements AutoCloseable {
         with(ChunkServerConfig.Timing.DEFAULT, "heartbeat", Duration.ofMillis(20)));
   }
 
-  Path disk(String name, int number) {
+  public Path disk(String name, int number) {
     return dir.resolve(name).resolve("disk-" + number);
   }
 
   /** Starts a server and waits until it has its keys. */
-  ChunkServer start(ChunkServerConfig config) throws IOException, InterruptedException {
+  public ChunkServer start(ChunkServerConfig config) throws IOException, InterruptedException {
     return started(config, ChunkServer.start(config));
   }
 
   /** Starts a server whose stores are wrapped by {@code view}. */
-  ChunkServer start(ChunkServerConfig config, UnaryOperator<BlockStore> view)
+  public ChunkServer start(ChunkServerConfig config, UnaryOperator<BlockStore> view)
       throws IOException, InterruptedException {
     return start(config, view, sender -> sender);
   }
 
   /** Also wraps its connections to other chunk servers. */
-  ChunkServer start(
+  public ChunkServer start(
       ChunkServerConfig config, UnaryOperator<BlockStore> view, UnaryOperator<RpcSender> peers)
       throws IOException, InterruptedException {
     ChunkServerEnvironment real = new RealChunkServerEnvironment(null, false);
@@ -101,11 +104,11 @@ final class ServerFixture implements AutoCloseable {
     return server;
   }
 
-  ChunkServer start(String name) throws IOException, InterruptedException {
+  public ChunkServer start(String name) throws IOException, InterruptedException {
     return start(config(name, 1));
   }
 
-  static long disk(ChunkServer server) {
+  public static long disk(ChunkServer server) {
     return server.disks().getFirst().disk();
   }
 
@@ -113,12 +116,12 @@ final class ServerFixture implements AutoCloseable {
     return server.disks().getFirst();
   }
 
-  void stop(ChunkServer server) {
+  public void stop(ChunkServer server) {
     servers.remove(server);
     server.close();
   }
 
-  byte[] bytes(int length) {
+  public byte[] bytes(int length) {
     byte[] b = new byte[length];
     random.nextBytes(b);
     return b;

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.chunkserver.rebuild.ErasureCodes;
 import dev.ashlar.erasure.ErasureCode;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Checksums;

@@ -22,12 +22,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Writes and reads blocks over real sockets, checking every checksum on the way. */
-final class TestClient implements AutoCloseable {
-  static final Duration LIMIT = Duration.ofSeconds(30);
+public final class TestClient implements AutoCloseable {
+  public static final Duration LIMIT = Duration.ofSeconds(30);
 
   final RpcClient rpc = new RpcClient("test-client", Role.CHUNK_SERVER);
 
-  ChunkReply call(ChunkServer server, ChunkRequest request, byte @Nullable [] payload)
+  public ChunkReply call(ChunkServer server, ChunkRequest request, byte @Nullable [] payload)
       throws AshlarException {
     ByteBuf bytes =
         payload == null
@@ -39,7 +39,7 @@ final class TestClient implements AutoCloseable {
   }
 
   /** Writes a whole block in pieces and seals it with the last one. */
-  ChunkReply.Sealed put(
+  public ChunkReply.Sealed put(
       ChunkServer server, long disk, BlockKey block, BlockToken token, byte[] bytes, int piece)
       throws AshlarException {
     int at = 0;
@@ -61,7 +61,8 @@ final class TestClient implements AutoCloseable {
   }
 
   /** The payload of a batch of reads, which must match the checksums that come with it. */
-  byte[] read(ChunkServer server, List<ChunkRequest.ReadBlock> reads) throws AshlarException {
+  public byte[] read(ChunkServer server, List<ChunkRequest.ReadBlock> reads)
+      throws AshlarException {
     try (RpcReply reply =
         rpc.call(server.advertised(), new ChunkRequest.ReadBlocks(reads), null, LIMIT)) {
       byte[] all = ByteBufUtil.getBytes(reply.payload());
@@ -78,7 +79,7 @@ final class TestClient implements AutoCloseable {
   }
 
   /** Reads the slices that cover a range, and verifies their checksums. */
-  byte[] read(
+  public byte[] read(
       ChunkServer server, long disk, BlockKey block, BlockToken token, long offset, int length)
       throws AshlarException {
     try (RpcReply reply =

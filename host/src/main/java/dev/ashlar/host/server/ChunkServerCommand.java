@@ -1,11 +1,11 @@
 package dev.ashlar.host.server;
 
+import dev.ashlar.chunkserver.config.ChunkServerConfig;
+import dev.ashlar.chunkserver.config.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.config.ChunkServerConfig.RebuildLimits;
+import dev.ashlar.chunkserver.config.ChunkServerConfig.Timing;
 import dev.ashlar.chunkserver.scrub.ScrubHours;
 import dev.ashlar.chunkserver.server.ChunkServer;
-import dev.ashlar.chunkserver.server.ChunkServerConfig;
-import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
-import dev.ashlar.chunkserver.server.ChunkServerConfig.RebuildLimits;
-import dev.ashlar.chunkserver.server.ChunkServerConfig.Timing;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.DescribedCommand;

@@ -1,6 +1,6 @@
 package dev.ashlar.host.setup;
 
-import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.chunkserver.config.ChunkServerConfig;
 import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.DescribedCommand;
 import dev.ashlar.cli.ExitCode;

@@ -9,7 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.config.ChunkServerConfig.DiskDir;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.host.setup.disks.StorageAdvice;

@@ -1,7 +1,7 @@
 package dev.ashlar.launcher.local;
 
+import dev.ashlar.chunkserver.config.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.scrub.ScrubHours;
-import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.FailedException;

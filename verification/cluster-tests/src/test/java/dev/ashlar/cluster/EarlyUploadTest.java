@@ -5,9 +5,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.chunkserver.config.ChunkServerConfig;
+import dev.ashlar.chunkserver.config.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.server.ChunkServer;
-import dev.ashlar.chunkserver.server.ChunkServerConfig;
-import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;

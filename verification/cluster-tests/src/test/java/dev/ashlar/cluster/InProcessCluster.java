@@ -3,9 +3,9 @@ package dev.ashlar.cluster;
 import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.chunkserver.config.ChunkServerConfig;
+import dev.ashlar.chunkserver.config.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.server.ChunkServer;
-import dev.ashlar.chunkserver.server.ChunkServerConfig;
-import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.server.BusyWorkload;

@@ -1,6 +1,6 @@
 package dev.ashlar.simulation;
 
-import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.chunkserver.config.ChunkServerConfig;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.client.AshlarFileSystem;

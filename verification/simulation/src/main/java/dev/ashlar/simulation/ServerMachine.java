@@ -1,10 +1,10 @@
 package dev.ashlar.simulation;
 
+import dev.ashlar.chunkserver.config.ChunkServerConfig;
+import dev.ashlar.chunkserver.config.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.environment.ChunkServerEnvironment;
+import dev.ashlar.chunkserver.environment.OpeningListener;
 import dev.ashlar.chunkserver.server.ChunkServer;
-import dev.ashlar.chunkserver.server.ChunkServerConfig;
-import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
-import dev.ashlar.chunkserver.server.ChunkServerEnvironment;
-import dev.ashlar.chunkserver.server.OpeningListener;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.engine.DiskStore;

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.chunkserver.config.ChunkServerConfig;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;

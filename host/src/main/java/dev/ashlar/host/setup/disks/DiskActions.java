@@ -1,7 +1,7 @@
 package dev.ashlar.host.setup.disks;
 
-import dev.ashlar.chunkserver.server.ChunkServerConfig;
-import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.config.ChunkServerConfig;
+import dev.ashlar.chunkserver.config.ChunkServerConfig.DiskDir;
 import dev.ashlar.cli.Action;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;

@@ -1,6 +1,6 @@
 package dev.ashlar.host.setup.disks;
 
-import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.config.ChunkServerConfig.DiskDir;
 import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;

@@ -1,7 +1,7 @@
 package dev.ashlar.host.setup.disks;
 
+import dev.ashlar.chunkserver.config.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.drive.Medium;
-import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.chunkserver.store.io.Mount;
 import dev.ashlar.cli.Sizes;

@@ -1,6 +1,6 @@
 package dev.ashlar.host.setup.install;
 
-import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.chunkserver.config.ChunkServerConfig;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
