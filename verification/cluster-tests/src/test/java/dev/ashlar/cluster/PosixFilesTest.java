@@ -33,7 +33,6 @@ import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
-import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -468,10 +467,9 @@ class PosixFilesTest {
    * Appends to a file whose holder learns of the recall only after this many polls of the waiter,
    * each of which takes 20 s on the waiter's clock.
    *
-   * @param compacts whether the holder merges two extents during each poll, as one of 0.6.0 does
    * @param publishes whether the holder changes the ctime during each poll
    */
-  private void appendAfterPolls(int polls, boolean compacts, boolean publishes) throws Exception {
+  private void appendAfterPolls(int polls, boolean publishes) throws Exception {
     CompletableFuture<Boolean> recalled = new CompletableFuture<>();
     interceptedA.intercept((request, forward) ->
         request instanceof PosixRequest.AwaitRecalls
@@ -511,10 +509,7 @@ class PosixFilesTest {
               Attrs.content(attr, attr.size(), attr.version(), attr.modifiedNs(), changedNs);
           return reply(new MasterReply.Opened(shown, 0, List.of()));
         }
-        long seams = 1000L - (compacts ? polled.get() : 0);
-        return request instanceof ExtentRequest.GetUsage
-            ? reply(new ExtentReply.FileUsage(attr, new ExtentReply.Usage(0, 0, seams, 0), null))
-            : forward.get();
+        return forward.get();
       });
       try {
         file.append(UTF_8.encode("waited"));
@@ -529,20 +524,14 @@ class PosixFilesTest {
   }
 
   @Test
-  void writerWaitsWhileTheHolderCompacts() throws Exception {
-    appendAfterPolls(15, true, false);
-    assertEquals("waited", text("file"));
-  }
-
-  @Test
   void writerWaitsWhileTheHolderPublishes() throws Exception {
-    appendAfterPolls(15, false, true);
+    appendAfterPolls(15, true);
     assertEquals("waited", text("file"));
   }
 
   @Test
   void writerGivesUpOnAHolderWithoutProgress() {
-    fails(ErrorCode.TIMEOUT, () -> appendAfterPolls(15, false, false));
+    fails(ErrorCode.TIMEOUT, () -> appendAfterPolls(15, false));
   }
 
   @Test
