@@ -78,6 +78,21 @@ final class GeneratorTest {
     assertFalse(Files.exists(normal.resolve("ashlar-mount-point@srv-b.service")));
   }
 
+  /** Entering such a directory waits for the mount, which would wait for the service. */
+  @Test
+  void mountWithAutomountDoesNotWaitForProtection() throws Exception {
+    assumeTrue(Files.exists(Path.of("/lib/systemd/system-generators/systemd-fstab-generator")));
+    generate(
+        """
+        :/ /srv/a ashlar noauto,x-systemd.automount 0 0
+        /run/ashlar-volumes/v /srv/v ext4 _netdev,nofail,x-systemd.automount 0 0
+        """);
+    for (String unit : List.of("srv-a.mount", "srv-v.mount")) {
+      String dropIn = Files.readString(normal.resolve(unit + ".d/ashlar.conf"));
+      assertFalse(dropIn.contains("ashlar-mount-point@"), dropIn);
+    }
+  }
+
   @Test
   void onlyEmptyOrMissingMountPointsBecomeImmutable() throws Exception {
     Path empty = Files.createDirectory(dir.resolve("empty"));
