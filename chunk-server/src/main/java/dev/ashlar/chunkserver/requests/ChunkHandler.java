@@ -45,7 +45,7 @@ public final class ChunkHandler implements RpcHandler {
 
   private static final byte[] NO_BYTES = {};
 
-  public volatile LongFunction<AlertReply.Told> told = _ -> AlertReply.Told.NOBODY;
+  private volatile LongFunction<AlertReply.Told> told = _ -> AlertReply.Told.NOBODY;
   private final String server;
   private final TokenVerifier gate;
   private final DiskSet disks;
@@ -86,6 +86,11 @@ public final class ChunkHandler implements RpcHandler {
     sums = new PartialSums(peers, ErasureCodes::of, world);
     writes = new BlockWrites(gate, disks, load);
     reads = new BlockReads(gate, disks, load, suspects, servers, world, runner);
+  }
+
+  /** Sets the source of the answers to {@link ChunkRequest.GetServerTold}. */
+  public void announceTold(LongFunction<AlertReply.Told> source) {
+    told = source;
   }
 
   /**

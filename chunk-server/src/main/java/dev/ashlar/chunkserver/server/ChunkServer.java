@@ -314,7 +314,7 @@ public final class ChunkServer implements AutoCloseable {
 
   /** Lets other notifiers ask the one of this process whom it has told of an outage. */
   public void announceTold(LongFunction<AlertReply.Told> told) {
-    Objects.requireNonNull(handler).told = told;
+    Objects.requireNonNull(handler).announceTold(told);
   }
 
   /** The bound RPC address. */

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.store.engine;
 
+import static java.util.Objects.requireNonNull;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -49,7 +50,7 @@ class StoreInvariantsTest {
   void segmentWithLiveBytesIsNotDeleted() throws IOException {
     write(BLOCK, CONTENT);
     state.log.roll();
-    state.epochs.retire(new StoreState.Retired.File(state.log.segment(1)));
+    state.epochs.retire(new StoreState.Retired.File(requireNonNull(state.log.segment(1))));
     assertRefused("10000 live bytes", writer::reclaim);
   }
 
@@ -59,14 +60,14 @@ class StoreInvariantsTest {
     state.log.roll();
     seal(BLOCK, CONTENT);
     state.log.roll();
-    state.epochs.retire(new StoreState.Retired.File(state.log.segment(2)));
+    state.epochs.retire(new StoreState.Retired.File(requireNonNull(state.log.segment(2))));
     assertRefused("0 live bytes", writer::reclaim);
   }
 
   @Test
   void activeSegmentIsNotDeleted() throws IOException {
     state.log.roll();
-    state.epochs.retire(new StoreState.Retired.File(state.log.segment(1)));
+    state.epochs.retire(new StoreState.Retired.File(requireNonNull(state.log.segment(1))));
     assertRefused("still being written", writer::reclaim);
   }
 
@@ -77,7 +78,7 @@ class StoreInvariantsTest {
     SimDisk restarted = disk.afterKill();
     BlockLog log = new BlockLog(restarted, 99, OPTIONS.segmentBytes());
     log.adopt(new BlockLog.Segment(1, restarted.open(SegmentName.of(1)), false));
-    log.drop(log.segment(1));
+    log.drop(requireNonNull(log.segment(1)));
     log.roll();
     assertEquals(List.of(SegmentName.of(2)), restarted.list());
   }
@@ -95,7 +96,7 @@ class StoreInvariantsTest {
     long beforeSeal = LogAddress.position(state.log.tail());
     seal(BLOCK, CONTENT);
     state.log.roll();
-    state.log.segment(2).file().truncate(beforeSeal);
+    requireNonNull(state.log.segment(2)).file().truncate(beforeSeal);
     Compactor compactor = new Compactor(state, writer, new TurnWorld());
     while (compactor.step(false)) {
       writer.sync();
@@ -154,7 +155,8 @@ class StoreInvariantsTest {
     put();
     assertRefused("is synced up to", () -> state.log.truncate(state.log.synced() - 8));
     state.log.roll();
-    assertRefused("is synced up to", () -> state.log.dropUnsynced(state.log.segment(1)));
+    assertRefused(
+        "is synced up to", () -> state.log.dropUnsynced(requireNonNull(state.log.segment(1))));
   }
 
   @Test
@@ -202,7 +204,7 @@ class StoreInvariantsTest {
   private BlockRow put() throws IOException {
     write(BLOCK, CONTENT);
     seal(BLOCK, CONTENT);
-    return state.index.row(state.index.committed(), BLOCK);
+    return requireNonNull(state.index.row(state.index.committed(), BLOCK));
   }
 
   private void write(BlockKey key, byte[] content) throws IOException {
