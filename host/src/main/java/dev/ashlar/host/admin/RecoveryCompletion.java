@@ -156,7 +156,7 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
       terminal
           .err()
           .println(
-              "ashlar: warning: The disks may have no backup of the metadata until 'ashlar metadata backup' succeeds: "
+              "ashlar: warning: The disks may have no backup of the metadata, so make one with 'ashlar metadata backup FILE': "
                   + Terminal.harmless(String.valueOf(e.getMessage())));
     }
   }
