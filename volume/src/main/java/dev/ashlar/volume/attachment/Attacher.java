@@ -23,8 +23,6 @@ import java.util.function.LongSupplier;
  * @param ioTimeout how long I/O waits for unavailable servers before it fails
  */
 public record Attacher(LeaseAcquirer leases, Duration ioTimeout) {
-  private static final LongSupplier DEFAULT_MEMORY = () -> VolumeConfig.DEFAULT_MEMORY_BYTES;
-
   @FunctionalInterface
   private interface Opener {
     Volume open(VolumeConfig config) throws AshlarException;
@@ -48,7 +46,7 @@ public record Attacher(LeaseAcquirer leases, Duration ioTimeout) {
   }
 
   public AttachedVolume attach(VolumeRef name, LeasedLog log) throws AshlarException {
-    return attach(name, log, DEFAULT_MEMORY);
+    return attach(name, log, () -> VolumeConfig.DEFAULT_MEMORY_BYTES);
   }
 
   public AttachedVolume attach(VolumeRef name, LeasedLog log, LongSupplier memoryBytes)
@@ -58,7 +56,11 @@ public record Attacher(LeaseAcquirer leases, Duration ioTimeout) {
 
   /** Formats an empty log as a volume of the largest size. The caller then sets the real size. */
   public AttachedVolume attachEmpty(VolumeRef name, LeasedLog log) throws AshlarException {
-    return start(name, log, DEFAULT_MEMORY, config -> Volume.create(log, Volume.MAX_BYTES, config));
+    return start(
+        name,
+        log,
+        () -> VolumeConfig.DEFAULT_MEMORY_BYTES,
+        config -> Volume.create(log, Volume.MAX_BYTES, config));
   }
 
   private AttachedVolume start(

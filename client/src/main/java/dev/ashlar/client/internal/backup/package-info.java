@@ -1,4 +1,4 @@
-/** Stores metadata backups on the disks of a cluster, and reads them without masters. */
+/** Reads the metadata's archive and backups from the disks of a cluster, without masters. */
 @NullMarked
 package dev.ashlar.client.internal.backup;
 
