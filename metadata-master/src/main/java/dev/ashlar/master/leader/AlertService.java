@@ -142,12 +142,7 @@ public final class AlertService {
    *
    * @param peer null in a cluster without credentials
    */
-  public AlertReply poll(PollDeliveries poll, @Nullable PeerIdentity peer) throws AshlarException {
-    AlertReply.Dispatch dispatch = dispatch(poll, peer);
-    return poll.readsBulletins() ? dispatch : dispatch.deliveries();
-  }
-
-  private AlertReply.Dispatch dispatch(PollDeliveries poll, @Nullable PeerIdentity peer)
+  public AlertReply.Dispatch poll(PollDeliveries poll, @Nullable PeerIdentity peer)
       throws AshlarException {
     List<Notifier> all = notifiers();
     Notifier sender =

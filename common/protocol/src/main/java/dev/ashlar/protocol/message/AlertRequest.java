@@ -72,11 +72,11 @@ public sealed interface AlertRequest extends MonitorRequest.Alert {
   record NameCluster(String name) implements AlertRequest {}
 
   /**
-   * A server's notifier asks for deliveries. Answered by {@link AlertReply.Deliveries}.
+   * A server's notifier asks for deliveries. Answered by {@link AlertReply.Dispatch}.
    *
    * @param results of the deliveries that no leader has heard of yet
    * @param outageSinceMs when the outage began that this notifier has reported; 0 if none did
-   * @param readsBulletins asks for an {@link AlertReply.Dispatch} instead
+   * @param readsBulletins is always true; a leader of 0.7.0 answers in an older form without it
    */
   @Tag(5117)
   @Needs(Privilege.SERVER)
