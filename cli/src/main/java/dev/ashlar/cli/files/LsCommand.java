@@ -97,7 +97,7 @@ public final class LsCommand extends FileCommand {
       this.recursive = in.has("R");
     }
 
-    public void print(List<String> paths, OperandRunner each) {
+    void print(List<String> paths, OperandRunner each) {
       fullPaths = lines.raw() && (recursive || paths.size() > 1);
       List<TreeWalk.Node> directories = new ArrayList<>();
       for (String path : paths) {
