@@ -19,13 +19,11 @@ import dev.ashlar.master.state.version.FileVersion;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
-import java.util.HashMap;
-import java.util.Map;
 
 /** Decides whether a file may get a writer. */
 public record WriteAdmission(Changes c) {
-  /** The most hard links of a file that are searched for a name in a bucket. */
-  private static final int MAX_LINKS = 4_096;
+  /** Bounds the search of a file's hard links for a name in a bucket. */
+  private static final int MAX_LINK_STEPS = 4_096;
 
   public void requireFree(long inode) {
     ProtectionGuard.requireUnlocked(c, inode);
@@ -71,21 +69,31 @@ public record WriteAdmission(Changes c) {
       return;
     }
     admitWriter(file.attr(), file.parent(), file.name());
-    if (file.attr().links() > MAX_LINKS) {
-      throw new Refusal(
-          ErrorCode.TOO_LARGE,
-          Inodes.path(c, inode)
-              + ": has too many names to tell whether one is in a bucket with versioning: replace the file instead of writing it in place");
-    }
     if (file.attr().links() > 1) {
-      Map<Long, Boolean> covered = new HashMap<>();
-      for (byte[] link : c.keys(Table.LINKS.key(inode), MAX_LINKS)) {
-        long directory = Keys.number(link, 1);
-        c.reads().requireWithinLimit();
-        if (covered.computeIfAbsent(directory, d -> VersionedKey.covers(c, d))) {
-          admitWriter(file.attr(), directory, Keys.name(link, 2));
-        }
+      admitWriterByLinks(file.attr());
+    }
+  }
+
+  /** A directory outside buckets costs one step, because a volume's store has many names there. */
+  private void admitWriterByLinks(Attr file) {
+    byte[] links = Table.LINKS.key(file.inode());
+    List<byte[]> next = c.keys(links, 1);
+    for (int steps = 0; !next.isEmpty(); steps++) {
+      if (steps == MAX_LINK_STEPS) {
+        throw new Refusal(
+            ErrorCode.TOO_LARGE,
+            Inodes.path(c, file.inode())
+                + ": has too many names to tell whether one is in a bucket with versioning: replace the file instead of writing it in place");
       }
+      c.reads().requireWithinLimit();
+      byte[] link = next.getFirst();
+      long directory = Keys.number(link, 1);
+      boolean inBucket = VersionedKey.covers(c, directory);
+      if (inBucket) {
+        admitWriter(file, directory, Keys.name(link, 2));
+      }
+      byte[] from = inBucket ? Keys.next(link) : Table.LINKS.key(file.inode(), directory + 1);
+      next = c.keysFrom(links, from, 1);
     }
   }
 
