@@ -19,6 +19,7 @@ import dev.ashlar.master.state.version.FileVersion;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
+import java.util.List;
 
 /** Decides whether a file may get a writer. */
 public record WriteAdmission(Changes c) {
