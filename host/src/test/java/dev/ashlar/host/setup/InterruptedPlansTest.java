@@ -211,6 +211,23 @@ class InterruptedPlansTest {
     assertEquals(9L << 30, end);
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void erasureNeedsForceUnlessThisHostsClusterHasRemovedTheDisk(boolean isMember) throws Exception {
+    joinFourHosts(false);
+    Path old = host.requireServer(machine.terminal).disks().getFirst().path();
+    if (isMember) {
+      machine.runAshlar("disk replace /dev/sdb /dev/sdc");
+      machine.facts.remove("disk h1 " + old);
+    } else {
+      machine.runAshlar("leave");
+    }
+    refusesErasure("/dev/sdb --yes", "--force");
+    refusesErasure("/dev/sdb --dry-run", "--force");
+    machine.runAshlar("disk erase /dev/sdb --yes --force");
+    assertFalse(machine.all("zeros").isEmpty());
+  }
+
   @Test
   void erasureStopsWhenItsNamePassesToAnotherDrive() throws Exception {
     joinFourHosts(false);

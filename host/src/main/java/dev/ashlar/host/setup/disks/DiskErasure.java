@@ -1,6 +1,7 @@
 package dev.ashlar.host.setup.disks;
 
 import dev.ashlar.cli.Action;
+import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.Confirmation;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
@@ -32,6 +33,7 @@ record DiskErasure(Host host) {
         "overwrite a device of this host that has left the cluster, before the drive leaves your hands",
         this::erase,
         Confirmation.option(),
+        CommandOptions.flag("force", "erase a device that the cluster of this host does not know"),
         Plan.DRY_RUN);
   }
 
@@ -53,19 +55,15 @@ record DiskErasure(Host host) {
           "%s is in use at %s: replace or retire the disk first".formatted(device, point));
     }
     host.machine.requireUnused(device, LABEL_BYTES);
-    boolean isMember = HostDefaults.read(host.etc) != null;
-    if (isMember) {
-      requireUnneeded(in, device, point);
+    boolean isRemoved = HostDefaults.read(host.etc) != null && checkWithCluster(in, device, point);
+    if (!isRemoved && !in.has("force")) {
+      throw new FailedException(
+          "No cluster of this host has removed %s, so it may hold the only copy of some data: check 'ashlar health' in its cluster, and add --force"
+              .formatted(device));
     }
     long size = Long.parseLong(host.output("blockdev", "--getsize64", device.toString()).strip());
     if (!in.has("dry-run")) {
-      Confirmation.require(
-          in,
-          "This destroys all data on "
-              + device
-              + (isMember
-                  ? "."
-                  : ". This host is in no cluster, so nothing has checked that the data is elsewhere."));
+      Confirmation.require(in, "This destroys all data on " + device + ".");
     }
     Plan plan = new Plan();
     plan.add(
@@ -84,10 +82,17 @@ record DiskErasure(Host host) {
     plan.execute(in);
   }
 
-  private void requireUnneeded(Invocation in, Path device, Path point) throws IOException {
+  /**
+   * Refuses a device that the cluster of this host may still need.
+   *
+   * @return whether that cluster knows the device at all
+   */
+  private boolean checkWithCluster(Invocation in, Path device, Path point) throws IOException {
+    boolean isKnown = false;
     try (Cluster cluster = Cluster.open(host, in.terminal())) {
       for (Inventory.Server server : cluster.servers()) {
         for (Inventory.Disk disk : cluster.disksOf(server.name())) {
+          isKnown |= disk.path().equals(point.toString());
           if (disk.path().equals(point.toString()) && !disk.mode().equals("removed")) {
             throw new FailedException(
                 "%s is still the disk %s of %s: replace or retire the disk first"
@@ -102,6 +107,7 @@ record DiskErasure(Host host) {
                 .formatted(device));
       }
     }
+    return isKnown;
   }
 
   /** The name of a device may pass to another drive while the command runs or pauses. */
