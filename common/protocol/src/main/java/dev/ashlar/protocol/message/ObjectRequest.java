@@ -43,7 +43,7 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
 
   /** Answered by {@link ObjectReply.AccessKeys}. */
   @Tag(3212)
-  @Needs(Privilege.ADMIN)
+  @Needs(Privilege.REPLICATE)
   record ListAccessKeys() implements ObjectRequest {}
 
   /**
@@ -87,7 +87,7 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
 
   /** Answered by {@link ObjectReply.LimitedKeys}. */
   @Tag(4513)
-  @Needs(Privilege.ADMIN)
+  @Needs(Privilege.REPLICATE)
   record ListKeyLimits() implements ObjectRequest {}
 
   /** Answered by {@link ObjectReply.ExportedKeys}. */

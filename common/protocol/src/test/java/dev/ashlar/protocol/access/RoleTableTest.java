@@ -71,7 +71,8 @@ class RoleTableTest {
       "CheckLimitedLockTerm PutDirectory Remove Verify Authenticate Delete SetVersioning SetBucketLock "
           + "SetLimitedBucketLock LiftReplicatedQuota SetRetention SetLegalHold SetLifecycle Transition ";
   private static final String REPLICATE =
-      "CreateAccessKey CreateLimitedKey RemoveAccessKey ExportAccessKeys SetReplicatedQuota ";
+      "CreateAccessKey CreateLimitedKey RemoveAccessKey ExportAccessKeys SetReplicatedQuota "
+          + "ListAccessKeys ListKeyLimits ";
   private static final String BACKUP =
       " ReadBackup PinBackup TestArchive ListArchive ReadArchive GetMasterPosition";
 
@@ -102,7 +103,6 @@ class RoleTableTest {
             + SCAN
             + OBJECTS
             + REPLICATE
-            + "ListAccessKeys ListKeyLimits "
             + "LocateRemains AcceptLoss NoteOutcome RepairBlock AcceptRecovery PurgeRecovery "
             + "RevokeHost "
             + "ChangeServer ChangeDisk SetDefaultPolicy WriteSnapshot TransferLeadership AddMaster"
