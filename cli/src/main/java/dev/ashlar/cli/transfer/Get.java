@@ -185,6 +185,9 @@ public final class Get implements AutoCloseable {
   private void directory(Attr attr, String path, Path target, boolean typed) throws IOException {
     // A directory that the user named keeps its attributes, unless it is an earlier read-only copy.
     boolean untouched = typed && Files.isDirectory(target) && !isReadOnlyCopy(target, attr);
+    if (untouched) {
+      PartFile.removeUnresumable(target);
+    }
     Level top = untouched ? new Level(target, 0) : open(target, attr);
     Predicate<TreeWalk.Node> isLoop = mounts.loopsOfDownload(path, target, progress);
     TreeWalk.Visitor<Level> visitor =
@@ -231,6 +234,7 @@ public final class Get implements AutoCloseable {
       if (Modes.within(present, mode) != present) {
         LocalAttributes.setMode(target, Modes.within(present, mode));
       }
+      PartFile.removeUnresumable(target);
     }
     prepareDirectory(target, mode);
     return new Level(target, mode);

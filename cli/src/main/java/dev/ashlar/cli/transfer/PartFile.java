@@ -12,6 +12,8 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.GatheringByteChannel;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -149,6 +151,21 @@ public final class PartFile implements GatheringByteChannel {
       }
     }
     Files.deleteIfExists(path);
+  }
+
+  /** Removes the abandoned parts in a directory that are too small to be resumed, if it may. */
+  static void removeUnresumable(Path directory) {
+    try (DirectoryStream<Path> parts =
+        Files.newDirectoryStream(
+            directory, path -> TemporaryFiles.isTemporary(path.getFileName().toString()))) {
+      for (Path part : parts) {
+        if (Files.isSymbolicLink(part) || Files.size(part) < Put.MIN_RESUMED_BYTES) {
+          removeAbandoned(part);
+        }
+      }
+    } catch (IOException | DirectoryIteratorException e) {
+      // What another run has left is no reason for this one to fail.
+    }
   }
 
   private ByteBuffer trailer(long durableBytes) {

@@ -183,6 +183,17 @@ class NightlySyncTest extends SyncFixture {
   }
 
   @Test
+  void repeatedGetRemovesTheSmallPartsOfAKilledOne() {
+    sh("mkdir -p source/a actual/a; touch source/f source/a/g");
+    run("sync DIR/source :REMOTE");
+    String small = ".ashlar-" + new UUID(1, 2) + ".part";
+    String resumable = ".ashlar-" + new UUID(1, 3) + ".part";
+    sh("cd actual; echo x | tee %s a/%s; truncate -s 33M a/%s".formatted(small, small, resumable));
+    run("get -r REMOTE/a DIR/actual");
+    assertEquals(resumable + "\ng\n", sh("LC_ALL=C ls -A actual/a"));
+  }
+
+  @Test
   void partOfADownloadIntoAMountStaysForAsLongAsItIsLocked() throws IOException {
     String name = ".ashlar-" + new UUID(1, 2) + ".part";
     sh("touch source/f");
