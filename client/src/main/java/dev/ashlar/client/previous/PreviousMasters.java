@@ -21,7 +21,7 @@ public final class PreviousMasters {
 
   /** Returns null if the leader runs 0.7.0, which cannot tell which snapshot has a slot. */
   public static TreeReply.@Nullable Slot slotOrNull(
-      Calls.Call<TreeReply.Slot, AshlarException> query) throws AshlarException {
+      Calls.Call<TreeReply.@Nullable Slot, AshlarException> query) throws AshlarException {
     return Calls.orNull(query, ErrorCode.UNSUPPORTED_VERSION);
   }
 }

@@ -8,7 +8,6 @@ import dev.ashlar.volume.attachment.Attacher;
 import dev.ashlar.volume.catalog.VolumeInfo;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.VolumeMemory;
-import dev.ashlar.volume.hosting.HostedVolume.Key;
 import dev.ashlar.volume.inspection.VolumeDiff;
 import dev.ashlar.volume.lease.ForcedDetach;
 import dev.ashlar.volume.lease.GatewayEndpoint;
@@ -39,7 +38,7 @@ public final class VolumeHost {
   private volatile Attacher attacher;
 
   /** Changed under this object's monitor. */
-  private final Map<Key, HostedVolume> hosted = new ConcurrentHashMap<>();
+  private final Map<HostedVolume.Key, HostedVolume> hosted = new ConcurrentHashMap<>();
 
   /** By inode: when this gateway dropped its clients. Guarded by this object's monitor. */
   private final Map<Long, Revocation> revocations = new HashMap<>();
@@ -82,7 +81,7 @@ public final class VolumeHost {
   public VolumeConnection connect(VolumeRef name, boolean readOnly, String client)
       throws AshlarException {
     long inode = attacher.catalog().get(name).inode();
-    Key key = new Key(inode, mode(inode, readOnly), 0, 0);
+    HostedVolume.Key key = new HostedVolume.Key(inode, mode(inode, readOnly), 0, 0);
     try {
       return connect(name, key, client);
     } catch (AshlarException e) {
@@ -93,7 +92,8 @@ public final class VolumeHost {
     }
   }
 
-  private VolumeConnection connect(VolumeRef name, Key key, String client) throws AshlarException {
+  private VolumeConnection connect(VolumeRef name, HostedVolume.Key key, String client)
+      throws AshlarException {
     HostedVolume volume = join(name, key);
     try {
       return volume.connect(client, () -> leave(key, volume));
@@ -114,7 +114,9 @@ public final class VolumeHost {
       VolumeRef name, boolean shared, long attachment, String client) throws AshlarException {
     HostedVolume.Mode mode = shared ? HostedVolume.Mode.SHARED : HostedVolume.Mode.WRITABLE;
     return connect(
-        name, new Key(attacher.catalog().get(name).inode(), mode, attachment, 0), client);
+        name,
+        new HostedVolume.Key(attacher.catalog().get(name).inode(), mode, attachment, 0),
+        client);
   }
 
   /**
@@ -125,7 +127,8 @@ public final class VolumeHost {
   public VolumeConnection connectMovable(VolumeRef name, long claim, long attachment, String client)
       throws AshlarException {
     long inode = attacher.catalog().get(name).inode();
-    return connect(name, new Key(inode, HostedVolume.Mode.WRITABLE, attachment, claim), client);
+    return connect(
+        name, new HostedVolume.Key(inode, HostedVolume.Mode.WRITABLE, attachment, claim), client);
   }
 
   private HostedVolume.Mode mode(long inode, boolean readOnly) throws AshlarException {
@@ -145,7 +148,8 @@ public final class VolumeHost {
   }
 
   private synchronized @Nullable Revocation recentRevocation(long inode) {
-    noteRevocation(inode, hosted.get(new Key(inode, HostedVolume.Mode.WRITABLE, 0, 0)));
+    noteRevocation(
+        inode, hosted.get(new HostedVolume.Key(inode, HostedVolume.Mode.WRITABLE, 0, 0)));
     return revocations.get(inode);
   }
 
@@ -161,7 +165,8 @@ public final class VolumeHost {
     }
   }
 
-  private synchronized HostedVolume join(VolumeRef name, Key key) throws AshlarException {
+  private synchronized HostedVolume join(VolumeRef name, HostedVolume.Key key)
+      throws AshlarException {
     HostedVolume volume = hosted.get(key);
     if (volume == null && hosted.size() >= memoryBytes / MIN_VOLUME_MEMORY_BYTES) {
       throw new AshlarException(
@@ -178,7 +183,7 @@ public final class VolumeHost {
     return volume;
   }
 
-  private void leave(Key key, HostedVolume volume) {
+  private void leave(HostedVolume.Key key, HostedVolume volume) {
     boolean last;
     synchronized (this) {
       if (key.mode() == HostedVolume.Mode.WRITABLE) {
