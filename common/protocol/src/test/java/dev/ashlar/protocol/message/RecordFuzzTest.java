@@ -29,15 +29,17 @@ class RecordFuzzTest {
     RandomRecords records = new RandomRecords(1);
     for (int i = 0; i < 20; i++) {
       for (Class<?> type : MESSAGES) {
-        try {
-          Message _ = decode(RecordCodec.encodeTagged(records.record(type)));
-        } catch (DecodeException e) {
-          if (!PreviousRequest.class.isAssignableFrom(type)) { // their random words mean nothing
-            throw e;
-          }
-        }
+        Message _ = decode(sample(records, type));
       }
     }
+  }
+
+  /** Random words would be no valid request. */
+  private static byte[] sample(RandomRecords records, Class<?> type) {
+    return RecordCodec.encodeTagged(
+        type == PreviousRequest.Administer.class
+            ? new PreviousRequest.Administer("server-maintenance", List.of("a", "1000", "force"))
+            : records.record(type));
   }
 
   private static Message decode(byte[] bytes) throws DecodeException {
@@ -70,7 +72,7 @@ class RecordFuzzTest {
         400,
         () -> {
           for (Class<?> type : MESSAGES) {
-            byte[] bytes = RecordCodec.encodeTagged(records.record(type));
+            byte[] bytes = sample(records, type);
             fuzz.change(bytes, RecordFuzzTest::decode, DecodeException.class);
           }
         });
@@ -83,7 +85,7 @@ class RecordFuzzTest {
         1,
         () -> {
           for (Class<?> type : MESSAGES) {
-            byte[] bytes = RecordCodec.encodeTagged(records.record(type));
+            byte[] bytes = sample(records, type);
             for (int length = 0; length < Math.min(bytes.length, 500); length++) {
               byte[] cut = Arrays.copyOf(bytes, length);
               assertThrows(
