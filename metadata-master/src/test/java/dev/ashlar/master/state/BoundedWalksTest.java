@@ -24,7 +24,6 @@ import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
@@ -185,7 +184,7 @@ final class BoundedWalksTest {
       Attr file = reply.outcomes().get(i).attr();
       assertArrayEquals(new long[] {units[i % 16]}, x.read(file.inode(), file.version(), 1, 1));
     }
-    assertEquals(ErrorReason.QUOTA_EXCEEDED, ((ErrorReply) reply.refusal(MANY - 1)).reason());
+    assertEquals(ErrorReason.QUOTA_EXCEEDED, reply.refusal(MANY - 1).reason());
     assertEquals(MANY - 1, w.rows(Table.CHANGE_LOG.key()));
     assertEquals(2 * MANY - 1, usedInodes());
   }
