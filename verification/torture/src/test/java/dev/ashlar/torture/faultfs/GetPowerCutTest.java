@@ -63,6 +63,8 @@ class GetPowerCutTest {
                           ? new MasterReply.Resolved(DIRECTORY, Attr.ROOT, "d")
                           : new MasterReply.Resolved(FILE, DIRECTORY.inode(), "f");
                   case "listCurrent" -> List.of(new MasterReply.Entry("f", FILE)).iterator();
+                  case "volumeDirectory" -> 0L;
+                  case "xattrs" -> Map.of();
                   case "reader" -> new OneByte();
                   default -> InvocationHandler.invokeDefault(proxy, method, arguments);
                 });
