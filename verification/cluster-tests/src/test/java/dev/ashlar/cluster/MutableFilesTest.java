@@ -18,6 +18,7 @@ import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -39,6 +40,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -355,8 +357,12 @@ class MutableFilesTest {
         CommitFiles.class,
         (request, _) -> {
           rejected.addAll(((CommitFiles) request).chunks());
-          return InterceptedClient.failure(
-              ErrorCode.CONFLICT, "Chunk " + rejected.getFirst().index() + ": too few good blocks");
+          return CompletableFuture.failedFuture(
+              new AshlarException(
+                  ErrorCode.CONFLICT,
+                  "Too few good blocks",
+                  ErrorReason.CHUNK_REJECTED,
+                  Long.toString(rejected.getFirst().index())));
         });
     byte[] model = bytes(200 * KIB);
     long inode = create("f", "", model).inode();
