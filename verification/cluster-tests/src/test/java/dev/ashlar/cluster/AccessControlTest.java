@@ -40,6 +40,7 @@ import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.KnownHost;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PreviousRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
@@ -524,7 +525,15 @@ class AccessControlTest {
           RpcClient servers = new RpcClient("test", Role.CHUNK_SERVER, credentials)) {
         for (Class<?> type : RandomRecords.members(Message.class)) {
           Message message = (Message) random.record(type);
-          if (!RoleTable.grants(identity, RoleTable.required(message))) {
+          if (!(message instanceof PreviousRequest)
+              && !RoleTable.grants(identity, RoleTable.required(message))) {
+            if (message instanceof MasterRequest request) {
+              denied(
+                  identity.toString(),
+                  () ->
+                      masters.call(
+                          cluster.addresses().getFirst(), PreviousRequest.of(request), LIMIT));
+            }
             denied(
                 identity.toString(),
                 () -> masters.call(cluster.addresses().getFirst(), message, LIMIT));

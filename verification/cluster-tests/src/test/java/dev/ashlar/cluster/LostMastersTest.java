@@ -75,6 +75,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 class LostMastersTest {
   private static final int BLOCK = 4096;
+  private static final Duration JOURNAL_LIFE = Duration.ofSeconds(2);
   private static final VolumeRef VOLUME = new VolumeRef("disk", "");
 
   @TempDir Path dir;
@@ -104,6 +105,14 @@ class LostMastersTest {
     }
     cluster.start();
     return cluster.connect();
+  }
+
+  /** The disks keep the present state, and get no later change. */
+  private void stopArchiving(AshlarFileSystem fs) throws IOException {
+    var _ = new ArchiveWaits(fs.admin()).awaitCurrent();
+    cluster.stopMasters();
+    cluster.withoutArchive();
+    cluster.start();
   }
 
   private List<String> servers() {
@@ -168,8 +177,9 @@ class LostMastersTest {
   @Test
   void allMastersTakeTheStateOfTheOnlySurvivorEvenIfItsStoreIsDamaged() throws Exception {
     int survivor;
-    try (AshlarFileSystem fs = start(3, false)) {
+    try (AshlarFileSystem fs = start(3, true)) {
       FixtureFiles.put(fs, "early", FixtureFiles.bytes(1, 100_000), "");
+      stopArchiving(fs);
       FixtureFiles.put(fs, "late", FixtureFiles.bytes(2, 100_000), "");
       survivor = cluster.leader();
     }
@@ -218,7 +228,8 @@ class LostMastersTest {
 
   @Test
   void runningMastersForbidARecoveryUnlessTheirWholeLogIsRead() throws Exception {
-    try (AshlarFileSystem fs = start(3, false)) {
+    try (AshlarFileSystem fs = start(3, true)) {
+      stopArchiving(fs);
       fs.mkdirs("/late", 0755);
     }
     int survivor = cluster.leader();
@@ -360,8 +371,12 @@ class LostMastersTest {
   /** The backup stands for an archive that lacks the last seconds. */
   private void goBackTo(Path backup) throws Exception {
     loseMasters();
+    long lostNs = System.nanoTime();
     RecoveredState.restore(backup, cluster.masterDir(1));
     cluster.start();
+    InProcessCluster.await(
+        "open journals to run out, as they do during any recovery with real processes",
+        () -> System.nanoTime() - lostNs > JOURNAL_LIFE.toNanos());
     cluster.run("metadata", "accept", "--yes").mustSucceed();
   }
 
