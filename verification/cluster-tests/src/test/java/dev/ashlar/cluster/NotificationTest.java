@@ -139,7 +139,7 @@ class NotificationTest {
               "masters transfer " + follower,
               "Server server-1",
               "ERROR NO_LEADER",
-              "added notifications")) {
+              "configured notifications")) {
         assertTrue(events.contains(text), events);
       }
       assertFalse(events.contains("secret") || events.contains("nobody"), events);
