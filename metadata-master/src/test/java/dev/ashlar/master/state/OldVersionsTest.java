@@ -7,10 +7,13 @@ import static org.junit.jupiter.api.Assertions.assertAll;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.query.ObjectQueries;
+import dev.ashlar.master.state.bucket.KeyPath;
+import dev.ashlar.master.state.bucket.VersionChain;
 import dev.ashlar.master.state.log.AccessCommand;
 import dev.ashlar.master.state.log.ContentLogCommand;
 import dev.ashlar.master.state.table.Keys;
@@ -142,6 +145,26 @@ class OldVersionsTest {
       names.add(move(0).name());
     }
     assertEquals(names.getFirst(), names.getLast());
+  }
+
+  @Test
+  void fileWithoutAnIdGetsTheSameOneOnACopyWithOtherInodes() {
+    List<String> ids = new ArrayList<>();
+    for (int site = 0; site < 2; site++) {
+      start(FeatureLevel.VERSIONED_FILE_COMMANDS - 1);
+      w.ask(
+          new ObjectCommand.Delete(
+              bucket, "k", "", CommitFiles.Condition.ANY, false, false, ClockReading.NONE));
+      if (site > 0) {
+        w.mkdir(top, "shifts the inodes");
+      }
+      w.ask(new Command.SetAttr(w.touch(bucket, "k"), Command.SetAttr.MODIFIED, 0, 0, 0, 0, 1_000));
+      w.raiseLevel(FeatureLevel.LATEST);
+      ids.add(
+          w.tables(t -> VersionChain.of(t, KeyPath.of(t, bucket, "k")).current().version().name()));
+    }
+    assertNotEquals("null", ids.getFirst());
+    assertEquals(ids.getFirst(), ids.getLast());
   }
 
   @Test

@@ -256,6 +256,13 @@ class VolumeStoreTest extends StoreFixture {
     assertEquals(linked, inodes("child@.data"));
     assertTrue(allocatedBytes("child@.data") < 1.1 * BLOCKS * BLOCK);
 
+    volumes.remove(name("origin@s1"));
+    for (int i = 0; i < 10; i++) {
+      round();
+      assertEquals(Map.of(), jobFailures()); // an invariant stops a job that would release the base
+    }
+    verify("child", cloned);
+
     volumes.removeWithSnapshots(name("origin"));
     roundsUntil("the origin's files to go", () -> inodes("origin").isEmpty());
     verify("child", cloned);
