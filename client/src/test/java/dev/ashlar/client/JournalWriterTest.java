@@ -8,6 +8,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -30,6 +31,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -39,6 +41,8 @@ class JournalWriterTest {
 
   private final List<Long> stored = new ArrayList<>();
   private long fullDisk;
+  private volatile long pauseNs;
+  private volatile long nowNs;
 
   private static CompletableFuture<RpcReply> reply(Message message) {
     return CompletableFuture.completedFuture(new RpcReply(message, Unpooled.EMPTY_BUFFER));
@@ -53,6 +57,7 @@ class JournalWriterTest {
 
   private CompletableFuture<RpcReply> append(long disk, ByteBuf record) {
     record.release();
+    nowNs = pauseNs;
     if (disk == fullDisk) {
       return CompletableFuture.failedFuture(new AshlarException(ErrorCode.NO_SPACE, "full"));
     }
@@ -74,12 +79,29 @@ class JournalWriterTest {
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
   void fsyncIsOnEveryReplicaOrCommitted(long disk) throws Exception {
+    assertCommitsAfter(() -> fullDisk = disk);
+  }
+
+  /** Meanwhile the masters may have gone back to a state that lacks the journal. */
+  @Test
+  void writerThatIsPausedBeforeItSendsARecordCommits() throws Exception {
+    assertCommitsAfter(() -> pauseNs = 4_000_000_000L);
+  }
+
+  private void assertCommitsAfter(Runnable fault) throws Exception {
+    World world =
+        new StillWorld() {
+          @Override
+          public long nanoTime() {
+            return nowNs;
+          }
+        };
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         RpcClient masters = new RpcClient("test-to-master", Role.MASTER);
         RpcClient servers = new RpcClient("test-to-server", Role.CHUNK_SERVER);
         AshlarFileSystem fs =
             AshlarFileSystem.connect(
-                cluster.config(), new StillWorld(), withJournal(masters), withJournal(servers));
+                cluster.config(), world, withJournal(masters), withJournal(servers));
         FileHandle file = fs.create(Attr.ROOT, "f", 0644, true, "")) {
       for (int i = 0; stored.isEmpty(); i++) { // the first fsyncs of a file are commits
         assertTrue(i < 20, "No fsync uses the journal");
@@ -88,7 +110,7 @@ class JournalWriterTest {
       }
       assertEquals(List.of(1L, 2L, 3L), stored);
 
-      fullDisk = disk;
+      fault.run();
       byte[] last = FakeCluster.bytes(-1, 100);
       fs.write(file, 0, ByteBuffer.wrap(last));
       fs.force(file);

@@ -155,6 +155,10 @@ final class JournalWriter {
           && ranges <= JournalFormat.MAX_RANGES
           && remainingMs() > 0) {
         replicate(journal, record);
+        if (services.world().nanoTime() - openedNs > MAX_AGE.toNanos() + MAX_APPEND_NS) {
+          // During a pause, the masters may have gone back to a state without this journal.
+          return false;
+        }
         WriteTuning.LARGE_RECORDS.count(dataBytes > UnsyncedWrites.LARGE_BYTES ? dataBytes : 0);
         if (records == 0) {
           // A replica cannot tell the first record of a new journal from that of a deleted one.
