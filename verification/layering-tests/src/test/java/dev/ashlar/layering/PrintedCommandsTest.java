@@ -17,6 +17,7 @@ class PrintedCommandsTest {
   private static final List<String> MODULES =
       List.of(
           "chunk-server",
+          "cli",
           "client",
           "common",
           "host",
@@ -24,7 +25,8 @@ class PrintedCommandsTest {
           "launcher",
           "maintenance",
           "replication",
-          "metadata-master");
+          "metadata-master",
+          "volume");
   private static final Pattern JOINT = Pattern.compile("\"\\s*\\+\\s*\"");
 
   /** A command in quotes that has a placeholder, or that goes on with an expression. */
