@@ -250,7 +250,8 @@ class WriteFaultsTest {
       byte[] content = FakeCluster.bytes(1, (int) POLICY.chunkBytes() + 200 * STRIPE);
       Attr attr = FakeCluster.put(fs, "f", content);
       assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
-      assertTrue(fs.stats().restartedChunks() >= times); // a lagging server moves a chunk too
+      long extra = fs.stats().restartedChunks() - times; // a lagging server moves a chunk too
+      assertTrue(extra >= 0 && extra <= 2, () -> extra + " extra moves");
       FakeCluster.awaitReleasedBuffers(fs);
     }
   }

@@ -75,7 +75,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 class LostMastersTest {
   private static final int BLOCK = 4096;
-  private static final Duration JOURNAL_LIFE = Duration.ofSeconds(2);
+  private static final Duration JOURNAL_LIFE = Duration.ofSeconds(3);
   private static final VolumeRef VOLUME = new VolumeRef("disk", "");
 
   @TempDir Path dir;
