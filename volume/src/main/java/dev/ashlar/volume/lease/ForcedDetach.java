@@ -63,7 +63,7 @@ public record ForcedDetach(Catalog catalog) {
       }
       if (!deadline.pause()) {
         throw new AshlarException(
-            ErrorCode.CONFLICT,
+            ErrorCode.TIMEOUT,
             "The writer of volume " + name + " keeps its lease: stop that process, or try again");
       }
     }
