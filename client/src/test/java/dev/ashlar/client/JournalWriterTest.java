@@ -43,6 +43,8 @@ class JournalWriterTest {
   private long fullDisk;
   private volatile long pauseNs;
   private volatile long nowNs;
+  private volatile long suspendMs;
+  private volatile long wallAheadMs;
 
   private static CompletableFuture<RpcReply> reply(Message message) {
     return CompletableFuture.completedFuture(new RpcReply(message, Unpooled.EMPTY_BUFFER));
@@ -58,6 +60,7 @@ class JournalWriterTest {
   private CompletableFuture<RpcReply> append(long disk, ByteBuf record) {
     record.release();
     nowNs = pauseNs;
+    wallAheadMs = suspendMs;
     if (disk == fullDisk) {
       return CompletableFuture.failedFuture(new AshlarException(ErrorCode.NO_SPACE, "full"));
     }
@@ -88,12 +91,29 @@ class JournalWriterTest {
     assertCommitsAfter(() -> pauseNs = 4_000_000_000L);
   }
 
+  /** The monotonic clock stands still while a machine is suspended. */
+  @Test
+  void writerThatIsSuspendedBeforeItSendsARecordCommits() throws Exception {
+    assertCommitsAfter(() -> suspendMs = 4_000);
+  }
+
+  @Test
+  void writerThatWasSuspendedBetweenFsyncsSendsNoRecord() throws Exception {
+    assertCommitsAfter(() -> wallAheadMs = 4_000);
+    assertEquals(List.of(1L, 2L, 3L), stored);
+  }
+
   private void assertCommitsAfter(Runnable fault) throws Exception {
     World world =
         new StillWorld() {
           @Override
           public long nanoTime() {
             return nowNs;
+          }
+
+          @Override
+          public long wallMs() {
+            return super.wallMs() + wallAheadMs;
           }
         };
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);

@@ -67,6 +67,7 @@ final class JournalWriter {
   private boolean onSsds = true;
 
   private long openedNs;
+  private long openedWallNs;
   private int records;
   private int bytes;
   private int ranges;
@@ -97,7 +98,16 @@ final class JournalWriter {
 
   /** The time until the active journal is due for its commit. */
   long remainingMs() {
-    return MAX_AGE.minusNanos(services.world().nanoTime() - openedNs).toMillis();
+    return MAX_AGE.minusNanos(ageNs()).toMillis();
+  }
+
+  /**
+   * The age of the journal by whichever clock has advanced more. The monotonic clock stands still
+   * while the machine is suspended, and the wall clock may be set back.
+   */
+  private long ageNs() {
+    return Math.max(
+        services.world().nanoTime() - openedNs, services.world().wallNs() - openedWallNs);
   }
 
   /**
@@ -122,6 +132,7 @@ final class JournalWriter {
       active = opened.place();
       onSsds = opened.ssd();
       openedNs = services.world().nanoTime();
+      openedWallNs = services.world().wallNs();
       return true;
     } catch (AshlarException e) {
       if (Retry.isOutage(e)) {
@@ -155,7 +166,7 @@ final class JournalWriter {
           && ranges <= JournalFormat.MAX_RANGES
           && remainingMs() > 0) {
         replicate(journal, record);
-        if (services.world().nanoTime() - openedNs > MAX_AGE.toNanos() + MAX_APPEND_NS) {
+        if (ageNs() > MAX_AGE.toNanos() + MAX_APPEND_NS) {
           // During a pause, the masters may have gone back to a state without this journal.
           return false;
         }
