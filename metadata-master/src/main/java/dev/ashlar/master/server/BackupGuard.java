@@ -24,9 +24,10 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Hides the metadata backups on the disks ({@link PrivateFiles}), which hold S3 secrets, from
- * ordinary clients. Clients limited to a uid, path or volume need no such guard: they reach only
- * named files and their own. Errors are {@link Refusal}s.
+ * Hides {@link PrivateFiles} from ordinary clients: the metadata backups that earlier releases have
+ * left on the disks, which hold S3 secrets, and the files that another identity has staged. Clients
+ * limited to a uid, path or volume need no such guard: they reach only named files and their own.
+ * Errors are {@link Refusal}s.
  */
 record BackupGuard(Metadata metadata, PeerIdentity peer) {
   /** The guard for the sender of a request; null if it needs none. */

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param limited checks the command of a sender with a uid, path or volume, and returns the form
  *     that it may apply. Null if such a sender can never use the command
  * @param unleasedFile a file that the command can reach without a name and without its lease, or 0.
- *     The leader hides staged backups from such commands
+ *     The leader hides the staged files of other identities from such commands
  */
 public record Declaration(Footprint footprint, @Nullable Rule limited, long unleasedFile) {
   /** Returns the permitted form of a command, or throws a refusal. */

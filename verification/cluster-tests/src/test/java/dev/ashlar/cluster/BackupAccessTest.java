@@ -11,6 +11,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkRequest;
@@ -21,6 +22,7 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
@@ -40,7 +42,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Non-admin clients, even unrestricted ones, can neither read nor disturb the metadata backups that
- * old releases have left on the disks.
+ * old releases have left on the disks, or the files that another identity has staged.
  */
 @Tag("extended")
 class BackupAccessTest {
@@ -135,6 +137,32 @@ class BackupAccessTest {
   void storedBackupIsHidden() throws Exception {
     RecoveryReply.DiskBackup backup = client.admin().protection().backups().getFirst();
     assertHidden(backup.inode(), backup.version());
+  }
+
+  @Test
+  void fileThatAnotherIdentityHasStagedCannotBeReadOrDisturbed() throws Exception {
+    byte[] content = FixtureFiles.bytes(1, 300_000);
+    long previous = admin.mknod(Attr.ROOT, "previous", 0644, "").inode();
+    try (FileWriter file = admin.stage("/staged", StageOptions.DEFAULT)) {
+      file.write(ByteBuffer.wrap(content));
+      long inode = previous + 1;
+      assertEquals(0, admin.getattr(inode).links());
+      fails(ErrorCode.NOT_FOUND, () -> extents(client, inode, ExtentCommand.LATEST));
+      fails(ErrorCode.NOT_FOUND, () -> client.internal().breakLease(inode));
+      fails(ErrorCode.NOT_FOUND, () -> client.setPolicy(inode, "mirror-1"));
+      try (RpcClient rpc = new RpcClient("test", Role.MASTER, client.credentials())) {
+        String master = cluster.addresses().getFirst();
+        send(rpc, master, new MasterRequest.Submit(1, 1, 0, new Command.OpenSession("test")));
+        Command hold =
+            new PosixCommand.HoldFile(
+                new PosixCommand.Hold(1, 1), inode, PosixCommand.LeaseWish.NONE, 0, new long[0]);
+        fails(
+            ErrorCode.NOT_FOUND, () -> send(rpc, master, new MasterRequest.Submit(1, 2, 0, hold)));
+        send(rpc, master, new MasterRequest.Submit(1, 3, 0, new Command.CloseSession()));
+      }
+      assertEquals(inode, file.commit().inode());
+    }
+    FixtureFiles.expect(client, "staged", content);
   }
 
   @Test

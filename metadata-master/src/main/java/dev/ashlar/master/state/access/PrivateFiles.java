@@ -14,9 +14,9 @@ import dev.ashlar.protocol.message.Attr;
 import java.util.List;
 
 /**
- * Identifies the files that have never had a name. A metadata backup is such a file: staged during
- * its upload, and deleted without a {@linkplain Tombstones tombstone} while it is kept and until it
- * is purged. No marker is needed, so this also covers the backups of earlier releases.
+ * Identifies the files that have never had a name: staged files, and the metadata backups that
+ * earlier releases have left on the disks. Such a backup is a file that was deleted without a
+ * {@linkplain Tombstones tombstone}, so it needs no marker.
  *
  * <p>A file that is not private never becomes private while it has content, so the leader can check
  * a command before it proposes it.
