@@ -75,6 +75,8 @@ class LaterChangesTest {
             RollbackFindings.changed(fs).paths().stream()
                 .filter(path -> !path.startsWith("/.volumes"))
                 .toList());
+        FixtureFiles.expect(fs, "deleted", FixtureFiles.bytes(1, 100));
+        FixtureFiles.expect(fs, "replaced", FixtureFiles.bytes(1, 100));
       }
       String report = cluster.run("fsck", credentials).out();
       assertTrue(report.contains("back as in the backup: /replaced"), report);
