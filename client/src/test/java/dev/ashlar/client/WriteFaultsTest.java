@@ -573,6 +573,7 @@ class WriteFaultsTest {
       cluster.servers.forEach(s -> s.fault(FakeChunkServer.Fault.STALL));
       fs.append(handle, ByteBuffer.wrap(new byte[1]));
       long buffered = FakeCluster.heldBytes(fs);
+      assertEquals(64 << 10, buffered, "one page of the write-back buffer");
       Thread sync =
           Thread.ofVirtual()
               .start(() -> {

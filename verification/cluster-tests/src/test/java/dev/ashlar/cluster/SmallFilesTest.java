@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Compactor;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentRequest;
@@ -13,6 +14,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Random;
@@ -71,6 +73,27 @@ class SmallFilesTest {
       cluster.stopServer(2);
       cluster.stopServer(5);
       assertReadsBack(cluster, tree, dir.resolve("third"));
+    }
+  }
+
+  /** Two stripes must fit into the compactor's memory, and here they take 18 MiB. */
+  @Test
+  void packsOfLargeCellsAreRepackedToo(@TempDir Path dir) throws IOException {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 9)) {
+      cluster.start();
+      try (AshlarFileSystem files =
+          AshlarFileSystem.connect(
+              ClientConfig.of(cluster.address()).withMemoryBytes(Compactor.MEMORY_BYTES))) {
+        byte[] content = FixtureFiles.bytes(1, 4 << 20);
+        try (AshlarFileSystem writer = cluster.connect()) {
+          long inode = FixtureFiles.put(writer, "f", content, "rs-6-3-1024k").inode();
+          var _ = writer.truncate(inode, 1_000);
+        }
+        Compactor compactor = new Compactor(files);
+        Await.until(
+            "the chunk is copied", Duration.ofSeconds(20), () -> compactor.round(() -> true) > 0);
+        FixtureFiles.expect(files, "f", Arrays.copyOf(content, 1_000));
+      }
     }
   }
 
