@@ -12,9 +12,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -27,8 +25,9 @@ import org.apache.commons.cli.Option;
 import org.junit.jupiter.api.Test;
 
 /**
- * The commands, JSON fields and metrics that the manual shows exist. ExamplesTest runs its Java
- * examples, and MonitoringTest finds the metrics of METRICS.md in real processes.
+ * The commands and metrics that the manual shows exist. ExamplesTest runs its Java examples,
+ * JsonFieldsTest checks its JSON fields, and MonitoringTest finds the metrics of METRICS.md in real
+ * processes.
  */
 class ManualUsageTest {
   private static final Path DOCS = SourceTree.ROOT.resolve("docs");
@@ -123,56 +122,6 @@ class ManualUsageTest {
         }
       }
     }
-  }
-
-  /** A field is the component of a record or a string, so this notices only names that are gone. */
-  @Test
-  void everyJsonFieldOccursInTheProgram() throws IOException {
-    Set<String> fields = new TreeSet<>();
-    for (String span :
-        find(
-            SPAN,
-            BLOCK.matcher(Files.readString(DOCS.resolve("reference/JSON.md"))).replaceAll(""))) {
-      if (span.matches("[a-z.][\\w.\\[\\]]*")) {
-        fields.addAll(find(Pattern.compile("\\w+"), span));
-      }
-    }
-    assertTrue(fields.size() > 200, fields.size() + " fields");
-    fields.removeAll(commands.keySet());
-    fields.removeAll(namesInTheProgram());
-    assertEquals(Set.of(), fields);
-  }
-
-  /** Strings, the components of records, and constants in lower case. */
-  private static Set<String> namesInTheProgram() throws IOException {
-    Pattern string = Pattern.compile("\"(\\w+)\"");
-    Pattern header = Pattern.compile("\\brecord \\w+\\(([^{]*)");
-    Pattern component = Pattern.compile("(\\w+)[,)]");
-    Pattern constant = Pattern.compile("\\b([A-Z_]{2,})[,;(\\n]");
-    Set<String> names = new HashSet<>();
-    for (String module :
-        List.of(
-            "cli",
-            "client",
-            "common",
-            "host",
-            "interfaces",
-            "launcher",
-            "maintenance",
-            "replication",
-            "volume",
-            "metadata-master")) {
-      try (Stream<Path> files = Files.walk(SourceTree.ROOT.resolve(module))) {
-        for (Path file :
-            files.filter(path -> path.toString().matches(".*/src/main/.*\\.java")).toList()) {
-          String source = Files.readString(file);
-          names.addAll(find(string, source));
-          find(header, source).forEach(list -> names.addAll(find(component, list)));
-          find(constant, source).forEach(name -> names.add(name.toLowerCase(Locale.ROOT)));
-        }
-      }
-    }
-    return names;
   }
 
   @Test
