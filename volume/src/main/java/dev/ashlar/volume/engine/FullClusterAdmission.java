@@ -16,13 +16,22 @@ import java.util.Map;
  * <p>Overwrites may, because the {@link Cleaner} reclaims the blocks that they replace. New data
  * has a small allowance, since a file system must write to its journal before it can delete a file.
  * Large writes get only half of it, so that a writer that fills the volume leaves room for the
- * journal. The allowance is renewed once refused writes have stopped coming. Nothing is admitted
- * into the last part of the reserve, which trims and cleaning need.
+ * journal. The allowance is renewed once refused writes have stopped coming.
+ *
+ * <p>A mapping repeats its refused writes until they fit, so its allowance is not renewed. Instead,
+ * a <i>credit</i> accrues slowly from the first refusal on, which lets a journal advance. Nothing
+ * is admitted into the last part of the reserve, which trims and cleaning need.
  */
 final class FullClusterAdmission {
   private static final int SMALL_WRITE_BLOCKS = 32;
   private static final long MAX_ALLOWANCE_BLOCKS = 16_384;
   private static final long RENEWAL_QUIET_NS = 1_000_000_000;
+
+  /** The credit grows by 64 KiB a second. */
+  private static final long CREDIT_NS_PER_BLOCK = 62_500_000;
+
+  /** Half a piece, so that the writeback of a large file gets no credit. */
+  private static final int MAX_CREDIT_BLOCKS = 128;
 
   private final VolumeState state;
   private final LogWriter writer;
@@ -33,6 +42,9 @@ final class FullClusterAdmission {
   private long spent;
   private boolean refused;
   private long refusedNs;
+
+  /** When the credit was zero. Valid while {@code refused} is set. */
+  private long creditSinceNs;
 
   /** Since when the reserve has been too low for writes that add data, and for the others. */
   private final Map<Boolean, Long> starvedSinceNs = new HashMap<>();
@@ -48,6 +60,7 @@ final class FullClusterAdmission {
    * is being freed, or with NO_SPACE.
    */
   boolean admit(long offset, int length) throws AshlarException {
+    long arrivedNs = state.config.clock().getAsLong(); // the check can take seconds
     if (!writer.checkFull()) {
       state.change(() -> {
         allowance = -1;
@@ -59,7 +72,7 @@ final class FullClusterAdmission {
     long first = offset / BLOCK_BYTES;
     long end = Math.ceilDiv(offset + length, BLOCK_BYTES);
     long added = addedBlocks(first, end);
-    if (state.locked(() -> tryAdmit(end - first, added))) {
+    if (state.locked(() -> tryAdmit(end - first, added, arrivedNs))) {
       return true;
     }
     if (state.locked(() -> isBrieflyStarved(added > 0))
@@ -70,8 +83,9 @@ final class FullClusterAdmission {
           ErrorCode.RETRY, "The cluster is full and space is being reclaimed; try again");
     }
     state.change(() -> {
-      refused = true;
       refusedNs = state.config.clock().getAsLong();
+      creditSinceNs = refused ? creditSinceNs : refusedNs;
+      refused = true;
     });
     throw new AshlarException(
         ErrorCode.NO_SPACE,
@@ -90,7 +104,7 @@ final class FullClusterAdmission {
     return added;
   }
 
-  private boolean tryAdmit(long blocks, long added) {
+  private boolean tryAdmit(long blocks, long added, long arrivedNs) {
     long now = state.config.clock().getAsLong();
     long available = state.space.remaining();
     long floor = Math.min(state.segmentFill, state.config.reserveBytes() / BLOCK_BYTES / 4);
@@ -99,16 +113,28 @@ final class FullClusterAdmission {
       return false;
     }
     starvedSinceNs.keySet().removeIf(adds -> !adds || added > 0);
-    if (allowance < 0 || (refused && now - refusedNs >= RENEWAL_QUIET_NS)) {
+    if (allowance < 0 || (refused && arrivedNs - refusedNs >= RENEWAL_QUIET_NS)) {
       allowance = Math.min(available / 8, MAX_ALLOWANCE_BLOCKS);
       spent = 0;
       refused = false;
     }
-    if (added > 0 && spent + added > (blocks > SMALL_WRITE_BLOCKS ? allowance / 2 : allowance)) {
+    if (added == 0 || spent + added <= (blocks > SMALL_WRITE_BLOCKS ? allowance / 2 : allowance)) {
+      spent += added;
+    } else if (!trySpendCredit(added, now)) {
+      refusedNs = now; // also if the write is told to wait
       return false;
     }
-    spent += added;
     noteAdmitted();
+    return true;
+  }
+
+  private boolean trySpendCredit(long blocks, long now) {
+    long creditNs = Math.min(now - creditSinceNs, MAX_CREDIT_BLOCKS * CREDIT_NS_PER_BLOCK);
+    long leftNs = creditNs - blocks * CREDIT_NS_PER_BLOCK;
+    if (!refused || leftNs < 0) {
+      return false;
+    }
+    creditSinceNs = now - leftNs;
     return true;
   }
 

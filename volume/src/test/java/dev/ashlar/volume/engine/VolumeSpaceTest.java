@@ -154,6 +154,30 @@ final class VolumeSpaceTest {
     assertTrue(write(end, CAPACITY / 4));
   }
 
+  /** A mapping repeats a refused write several times a second, so no allowance is renewed. */
+  @Test
+  void journalAdvancesSlowlyBesideWritesThatWait() throws Exception {
+    int end = fill(0, 256);
+    passSecond();
+    end = fill(end, 8);
+    int journal = CAPACITY * 3 / 2;
+    int written = 0;
+    for (int i = 0; i < 16; i++) {
+      now += SECOND / 4;
+      assertFalse(write(end, 256));
+      written += write(journal + written, 8) ? 8 : 0;
+    }
+    assertTrue(written >= 32 && written <= 80, written + " blocks in 4 s");
+  }
+
+  @Test
+  void slowProbeForSpaceRenewsNoAllowance() throws Exception {
+    int end = fill(0, 40);
+    log.hook = operation -> now += operation.equals("sync") ? SECOND / 2 : 0;
+    now += SECOND / 2;
+    assertFalse(write(end, 40));
+  }
+
   @Test
   void overwritingSnapshotDataCountsAsNewData() throws Exception {
     var _ = fill(0, 64);
