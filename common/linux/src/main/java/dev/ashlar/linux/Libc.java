@@ -45,9 +45,18 @@ public final class Libc {
   private static final int MAP_PRIVATE_ANONYMOUS = 2 | 0x20;
   private static final short POLLRDHUP = 0x2000;
   private static final long TIOCGWINSZ = 0x5413;
+  private static final int PR_SET_IO_FLUSHER = 57;
   private static final int MAX_MESSAGE_BYTES = 1024;
 
   private Libc() {}
+
+  /**
+   * Marks this thread as a server of block I/O, so that its allocations never wait for such I/O.
+   * The threads and processes that it starts inherit the mark. Needs CAP_SYS_RESOURCE.
+   */
+  public static void setIoFlusher() {
+    callInt("prctl", PR_SET_IO_FLUSHER, 1);
+  }
 
   public static boolean isRoot() {
     return callInt("geteuid") == 0;

@@ -189,7 +189,9 @@ public final class MapAction {
       if (!served) {
         serve(earlier);
       }
-      if (!readOnly) {
+      // The kernel stops all I/O of a growing device until the requests that wait have ended.
+      if (!readOnly
+          && earlier.problem().filter(problem -> problem.state().equals("hung")).isEmpty()) {
         device.grow(earlier.label(), call.volumes().info(name).sizeBytes());
       }
       return true;

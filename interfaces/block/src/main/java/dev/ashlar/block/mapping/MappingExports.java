@@ -1,6 +1,7 @@
 package dev.ashlar.block.mapping;
 
 import dev.ashlar.block.nbd.Exports;
+import dev.ashlar.block.nbd.SpaceWaiters;
 import dev.ashlar.cli.Description;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
@@ -36,6 +37,7 @@ final class MappingExports implements Exports {
   private final AshlarFileSystem fs;
   private final VolumeService volumes;
   private final VolumeHost host;
+  private final SpaceWaiters spaceWaiters;
   private final ChangeFeed changes;
 
   /** The directories of the mappings that have a connection. */
@@ -44,7 +46,13 @@ final class MappingExports implements Exports {
   /** By the name of each connected export. */
   private final Map<String, OperationObserver> observers = new ConcurrentHashMap<>();
 
-  MappingExports(MappingSet set, AshlarFileSystem fs, VolumeService volumes, VolumeHost host) {
+  MappingExports(
+      MappingSet set,
+      AshlarFileSystem fs,
+      VolumeService volumes,
+      VolumeHost host,
+      SpaceWaiters spaceWaiters) {
+    this.spaceWaiters = spaceWaiters;
     this.volumes = volumes;
     this.set = set;
     this.fs = fs;
@@ -115,7 +123,14 @@ final class MappingExports implements Exports {
       if (connection != null
           && mapping.continues(fs)) { // from now on, the gateway notices a detach
         VolumeConnection opened = connection;
-        MappingMonitor monitor = new MappingMonitor(mapping, fs, volumes, opened.device(), changes);
+        MappingMonitor monitor =
+            new MappingMonitor(
+                mapping,
+                fs,
+                volumes,
+                opened.device(),
+                changes,
+                () -> spaceWaiters.isWaiting(name(mapping)));
         observers.put(name(mapping), monitor.observer());
         use =
             new Use(

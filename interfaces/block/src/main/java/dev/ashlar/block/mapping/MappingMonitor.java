@@ -24,6 +24,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -48,6 +49,7 @@ final class MappingMonitor implements AutoCloseable {
   private final AshlarFileSystem fs;
   private final VolumeService volumes;
   private final BlockDevice volume;
+  private final BooleanSupplier waitsForSpace;
   private final ChangeFeed.Subscription changes;
 
   /** The live directory if the volume is part of its snapshot, otherwise 0. */
@@ -71,8 +73,10 @@ final class MappingMonitor implements AutoCloseable {
       AshlarFileSystem fs,
       VolumeService volumes,
       BlockDevice volume,
-      ChangeFeed feed)
+      ChangeFeed feed,
+      BooleanSupplier waitsForSpace)
       throws AshlarException {
+    this.waitsForSpace = waitsForSpace;
     this.mapping = mapping;
     this.fs = fs;
     this.volumes = volumes;
@@ -172,6 +176,10 @@ final class MappingMonitor implements AutoCloseable {
     device = device != null ? device : mapping.device().orElse(null);
     if (device == null) {
       return null;
+    }
+    if (waitsForSpace.getAsBoolean()) {
+      return new Mapping.Problem(
+          "hung", "The cluster is full, so its writes wait: trim it, or free other space");
     }
     OptionalLong completed = device.completedWhileWaiting();
     if (completed.isEmpty() || !completed.equals(completedWhileWaiting)) {

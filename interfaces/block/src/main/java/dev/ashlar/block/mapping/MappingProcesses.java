@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.block.command.VolumeAction;
 import dev.ashlar.block.nbd.NbdServer;
+import dev.ashlar.block.nbd.SpaceWaiters;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
@@ -80,6 +81,7 @@ public final class MappingProcesses {
     MappingSettings.parse(saved).requireCredentials();
     Path log = Logs.prepareFile(Path.of(saved.getLast()));
     List<String> command = ProcessCommands.supervisor(set, saved);
+    var _ = IoFlusher.mark(); // the supervisor reports a failure
     if (BackgroundProcess.start("mapping", "supervisor", command, READY::equals, _ -> {}, terminal)
         != ExitCode.GOOD) {
       throw new FailedException("The supervisor did not start; see " + log);
@@ -126,8 +128,9 @@ public final class MappingProcesses {
     VolumeService volumes =
         new VolumeService(fs, RealWorld.INSTANCE, process, settings.ioTimeout());
     VolumeHost host = new VolumeHost(volumes, settings.memoryBytes(), true);
-    MappingExports exports = new MappingExports(set, fs, volumes, host);
-    NbdServer server = NbdServer.start(set.gatewaySocket(), exports, NbdServer.STALL_TIMEOUT);
+    SpaceWaiters spaceWaiters = new SpaceWaiters();
+    MappingExports exports = new MappingExports(set, fs, volumes, host, spaceWaiters);
+    NbdServer server = NbdServer.startForMappings(set.gatewaySocket(), exports, spaceWaiters);
     server.observe(exports::observer);
     GarbageLimit.start(GATEWAY_MEMORY_BYTES);
     KnownMasters.storeWhenLearned(fs, given, terminal);

@@ -18,6 +18,9 @@ import org.jspecify.annotations.Nullable;
 final class ExportBuffers {
   private final List<SizeClass> classes;
 
+  /** The heap that the connections may use beside this pool; see {@link RequestBudget}. */
+  private long freeOverflowBytes = Runtime.getRuntime().maxMemory() / 4;
+
   private static final class SizeClass {
     final int bytes;
     final Deque<ByteBuffer> allocated = new ArrayDeque<>();
@@ -70,6 +73,18 @@ final class ExportBuffers {
       sizeClass.available++;
       sizeClass.heldByExport.computeIfPresent(export, (_, held) -> held == 1 ? null : held - 1);
     }
+  }
+
+  synchronized boolean tryReserveOverflow(int bytes) {
+    if (bytes > freeOverflowBytes) {
+      return false;
+    }
+    freeOverflowBytes -= bytes;
+    return true;
+  }
+
+  synchronized void releaseOverflow(int bytes) {
+    freeOverflowBytes += bytes;
   }
 
   private SizeClass classFor(int length) {

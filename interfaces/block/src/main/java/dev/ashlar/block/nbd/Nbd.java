@@ -74,7 +74,6 @@ final class Nbd {
   static final int EIO = 5;
   static final int EINVAL = 22;
   static final int ENOSPC = 28;
-  static final int ENOTSUP = 95;
 
   static final int MAX_PAYLOAD_BYTES = 32 << 20;
   static final String ALLOCATION_CONTEXT = "base:allocation";

@@ -1,7 +1,5 @@
 package dev.ashlar.block.nbd;
 
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.ProtocolException;
@@ -118,6 +116,7 @@ public final class NbdClient {
   private void call(int command, long offset, int length, ByteBuffer source, ByteBuffer target)
       throws IOException {
     long deadline = System.nanoTime() + connectionTimeout.toNanos();
+    boolean mayWaitForSpace = command != Nbd.CMD_READ; // which has no timeout
     int error = UNANSWERED;
     while (error == UNANSWERED) {
       Pending request = new Pending(target.duplicate(), new CompletableFuture<>());
@@ -129,17 +128,19 @@ public final class NbdClient {
         pending.put(++lastCookie, request);
         header.putLong(lastCookie).putLong(offset).putInt(length).flip();
       }
-      var _ =
-          request
-              .error
-              .copy()
-              .orTimeout(connectionTimeout.plus(SERVER_GRACE).toNanos(), TimeUnit.NANOSECONDS)
-              .exceptionally(_ -> abandon(socket));
+      if (!mayWaitForSpace) {
+        var _ =
+            request
+                .error
+                .copy()
+                .orTimeout(connectionTimeout.plus(SERVER_GRACE).toNanos(), TimeUnit.NANOSECONDS)
+                .exceptionally(_ -> abandon(socket));
+      }
       send(socket, header, source.duplicate());
       error = request.error.join();
-    }
-    if (error == Nbd.ENOSPC) {
-      throw new AshlarException(ErrorCode.NO_SPACE, "The cluster is full");
+      if (mayWaitForSpace) {
+        deadline = System.nanoTime() + connectionTimeout.toNanos();
+      }
     }
     if (error != 0) {
       throw new IOException("The gateway answered with error " + error + " at offset " + offset);

@@ -48,6 +48,7 @@ public final class NbdServer implements AutoCloseable {
   private final SocketAddress address;
   private final Exports exports;
   private final @Nullable Credentials credentials;
+  private final @Nullable SpaceWaiters spaceWaiters;
   private final HandshakeLimit handshakes = new HandshakeLimit(MAX_HANDSHAKES, HANDSHAKE_TIMEOUT);
   private final RefusalLog refusals = new RefusalLog("The NBD gateway");
   private final ExportBuffers buffers;
@@ -58,8 +59,12 @@ public final class NbdServer implements AutoCloseable {
   private final WorkerThread stallWatcher = new WorkerThread("nbd-stalls");
 
   private NbdServer(
-      ServerSocketChannel listener, Exports exports, @Nullable Credentials credentials)
+      ServerSocketChannel listener,
+      Exports exports,
+      @Nullable Credentials credentials,
+      @Nullable SpaceWaiters spaceWaiters)
       throws IOException {
+    this.spaceWaiters = spaceWaiters;
     this.credentials = credentials;
     this.listener = listener;
     this.exports = exports;
@@ -72,12 +77,31 @@ public final class NbdServer implements AutoCloseable {
     return start(address, exports, stallTimeout, null);
   }
 
+  /**
+   * Starts a server for the kernel's devices. Their writes wait for space instead of failing, and a
+   * request that waits holds up no other.
+   */
+  public static NbdServer startForMappings(
+      SocketAddress address, Exports exports, SpaceWaiters spaceWaiters) throws IOException {
+    return start(address, exports, STALL_TIMEOUT, null, spaceWaiters);
+  }
+
   /** With credentials, clients must use STARTTLS and present a certificate. */
   public static NbdServer start(
       SocketAddress address,
       Exports exports,
       Duration stallTimeout,
       @Nullable Credentials credentials)
+      throws IOException {
+    return start(address, exports, stallTimeout, credentials, null);
+  }
+
+  private static NbdServer start(
+      SocketAddress address,
+      Exports exports,
+      Duration stallTimeout,
+      @Nullable Credentials credentials,
+      @Nullable SpaceWaiters spaceWaiters)
       throws IOException {
     ServerSocketChannel listener;
     if (address instanceof UnixDomainSocketAddress unix) {
@@ -88,7 +112,8 @@ public final class NbdServer implements AutoCloseable {
     }
     try {
       NbdServer server =
-          new NbdServer(listener.bind(address, MAX_CONNECTIONS), exports, credentials);
+          new NbdServer(
+              listener.bind(address, MAX_CONNECTIONS), exports, credentials, spaceWaiters);
       Exposure.warnIfOpen("The NBD gateway", server.address, credentials);
       exports.listening(server.address);
       server.acceptor.start(server::acceptConnections);
@@ -143,7 +168,8 @@ public final class NbdServer implements AutoCloseable {
       configure(channel);
       Optional<Handshake.Session> session = handshake.negotiate();
       if (session.isPresent()) {
-        new Transmission(wire, session.get(), buffers, observers.apply(session.get().name()))
+        new Transmission(
+                wire, session.get(), buffers, spaceWaiters, observers.apply(session.get().name()))
             .serve();
       }
     } catch (ProtocolException e) {

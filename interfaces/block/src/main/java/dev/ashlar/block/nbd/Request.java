@@ -79,9 +79,7 @@ record Request(int flags, int type, long cookie, long offset, long length) {
     if (type == Nbd.CMD_BLOCK_STATUS && session.contexts().isEmpty()) {
       return new Failure(Nbd.EINVAL, "Negotiate " + Nbd.ALLOCATION_CONTEXT + " first");
     }
-    if (has(Nbd.CMD_FLAG_NO_HOLE) && has(Nbd.CMD_FLAG_FAST_ZERO)) {
-      return new Failure(Nbd.ENOTSUP, "Allocating zeros is not faster than writing them");
-    }
+
     try {
       return validateRange(session.device().size()) == null
           ? null

@@ -5,6 +5,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.WriteThrough;
 import java.io.EOFException;
@@ -13,39 +14,30 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Serves the requests of one connection concurrently, and replies in order of completion.
- *
- * <p>A connection waits only for its own requests. If the shared pool has no buffers for it, small
- * payloads use a private allowance, and large ones stream through that allowance one at a time.
- */
+/** Serves the requests of one connection concurrently, and replies in order of completion. */
 final class Transmission {
-  /** Requests in progress per connection. Further ones wait in the socket. */
-  static final int MAX_REQUESTS = 64;
 
   private static final Logger LOG = LoggerFactory.getLogger(Transmission.class);
-  private static final int PRIVATE_BYTES = 256 << 10;
+
   private static final int MAX_STATUS_DESCRIPTORS = 512;
   private static final long LOG_INTERVAL_NS = Duration.ofSeconds(10).toNanos();
-  private static final ByteBuffer ZEROS = ByteBuffer.allocate(1 << 20).asReadOnlyBuffer();
 
   private final Wire wire;
   private final Handshake.Session session;
   private final BlockDevice device;
   private final Replies replies;
-  private final ExportBuffers buffers;
+  private final RequestBudget budget;
   private final Dispatcher dispatcher = new Dispatcher(System::nanoTime);
   private final @Nullable OperationObserver observer;
 
-  /** Limits the payload bytes in flight. A minimum charge also limits the number of requests. */
-  private final Semaphore budget = new Semaphore(Nbd.MAX_PAYLOAD_BYTES);
+  /** Null unless the client is a mapping. */
+  private final @Nullable SpaceWaiters spaceWaiters;
 
-  private final Semaphore privateBytes = new Semaphore(PRIVATE_BYTES);
   private volatile long lastLoggedNs = System.nanoTime() - LOG_INTERVAL_NS;
 
   /** Set once the client has asked to disconnect, which obliges the server to finish its work. */
@@ -64,10 +56,12 @@ final class Transmission {
       Wire wire,
       Handshake.Session session,
       ExportBuffers buffers,
+      @Nullable SpaceWaiters spaceWaiters,
       @Nullable OperationObserver observer) {
     this.wire = wire;
     this.session = session;
-    this.buffers = buffers;
+    this.spaceWaiters = spaceWaiters;
+    budget = new RequestBudget(buffers, session.name(), spaceWaiters != null);
     this.observer = observer;
     device = session.device();
     replies = new Replies(session.structuredReplies());
@@ -84,7 +78,7 @@ final class Transmission {
       if (!wire.isDraining()) {
         clientGone = true;
       }
-      budget.acquireUninterruptibly(Nbd.MAX_PAYLOAD_BYTES); // every request has a timeout
+      budget.awaitIdle(); // every request has a timeout, or ends with the input
       ended.complete(true);
     }
   }
@@ -119,24 +113,11 @@ final class Transmission {
 
   /** Receives the payload. Returns null if the request had to be streamed, and so is done. */
   private @Nullable Runnable prepare(Request request) throws IOException {
-    int length = (int) request.payloadBytes();
-    int charge = Math.max(buffers.footprint(length), Nbd.MAX_PAYLOAD_BYTES / MAX_REQUESTS);
-    budget.acquireUninterruptibly(charge);
-    List<ByteBuffer> shared = length == 0 ? List.of() : buffers.tryTake(session.name(), length);
-    int ownBytes = shared == null ? Math.min(length, PRIVATE_BYTES) : 0;
-    privateBytes.acquireUninterruptibly(ownBytes);
-    List<ByteBuffer> payload = shared == null ? List.of(ByteBuffer.allocate(ownBytes)) : shared;
-    Runnable release =
-        () -> {
-          if (shared != null) {
-            buffers.release(session.name(), shared);
-          }
-          privateBytes.release(ownBytes);
-          budget.release(charge);
-        };
+    RequestBudget.Grant grant = budget.acquire((int) request.payloadBytes());
+    List<ByteBuffer> payload = grant.payload();
     boolean started = false;
     try {
-      if (shared == null && length > ownBytes) {
+      if (grant.streams()) {
         stream(request, payload.getFirst());
         return null;
       }
@@ -146,35 +127,47 @@ final class Transmission {
         }
       }
       started = true;
-      return () -> execute(request, payload, release);
+      return () -> execute(request, grant);
     } finally {
       if (!started) {
-        release.run();
+        grant.release();
       }
     }
   }
 
-  private void execute(Request request, List<ByteBuffer> payload, Runnable release) {
+  private void execute(Request request, RequestBudget.Grant grant) {
     try {
-      answer(request, () -> perform(request, payload));
+      answer(request, () -> perform(request, grant.payload()));
     } catch (IOException e) {
       clientGone = true;
       wire.close();
     } finally {
-      release.run();
+      grant.release();
     }
   }
 
   private ByteBuffer[] perform(Request request, List<ByteBuffer> payload) throws IOException {
     try {
       return switch (request.type()) {
-        case Nbd.CMD_READ -> read(request, payload);
+        case Nbd.CMD_READ -> awaitingSpace(request, () -> read(request, payload)); // it may flush
         case Nbd.CMD_BLOCK_STATUS -> blockStatus(request);
-        default -> modify(request, _ -> apply(request, payload));
+        default -> {
+          PendingChange change = new PendingChange(request, payload);
+          yield awaitingSpace(request, () -> modify(request, _ -> change.applyRest()));
+        }
       };
     } finally {
       dispatcher.answering();
     }
+  }
+
+  /** A mapping's request waits outside the order of changes, so that a trim can overtake it. */
+  private <T> T awaitingSpace(Request request, Calls.Call<T, IOException> attempt)
+      throws IOException {
+    return spaceWaiters == null
+        ? attempt.run()
+        : spaceWaiters.retry(
+            session.name(), request.payloadBytes(), () -> clientGone || wire.isDraining(), attempt);
   }
 
   private void answer(Request request, Handler handler) throws IOException {
@@ -239,9 +232,36 @@ final class Transmission {
     return new ByteBuffer[] {replies.success(request)};
   }
 
-  private void apply(Request request, List<ByteBuffer> payload) throws IOException {
-    if (request.modifies()) {
-      admit(request.offset(), request.length(), target -> apply(request, payload, target));
+  /** The change of a request. After a failure, it goes on with the part that has failed. */
+  private final class PendingChange {
+    private final Request request;
+    private final List<ByteBuffer> payload;
+    private int written;
+    private long offset;
+
+    PendingChange(Request request, List<ByteBuffer> payload) {
+      this.request = request;
+      this.payload = payload;
+      offset = request.offset();
+    }
+
+    void applyRest() throws IOException {
+      long end = request.offset() + request.length();
+      if (request.modifies() && offset < end) {
+        admit(offset, end - offset, target -> applyRest(target, end));
+      }
+    }
+
+    /** NO_HOLE cannot reserve space in a log, where every later write takes new space anyway. */
+    private void applyRest(BlockDevice target, long end) throws AshlarException {
+      if (request.type() != Nbd.CMD_WRITE) {
+        target.trim(offset, end - offset);
+        offset = end;
+      }
+      for (; written < payload.size(); written++) {
+        target.write(offset, payload.get(written));
+        offset += payload.get(written).remaining();
+      }
     }
   }
 
@@ -260,23 +280,6 @@ final class Transmission {
       durable.inOrder(offset, length, admitted);
     } else {
       admitted.applyTo(device);
-    }
-  }
-
-  private static void apply(Request request, List<ByteBuffer> payload, BlockDevice target)
-      throws AshlarException {
-    long offset = request.offset();
-    if (request.type() == Nbd.CMD_WRITE) {
-      for (ByteBuffer buffer : payload) {
-        target.write(offset, buffer);
-        offset += buffer.remaining();
-      }
-    } else if (request.has(Nbd.CMD_FLAG_NO_HOLE)) {
-      for (long end = offset + request.length(); offset < end; offset += ZEROS.capacity()) {
-        target.write(offset, ZEROS.slice(0, (int) Math.min(ZEROS.capacity(), end - offset)));
-      }
-    } else {
-      target.trim(offset, request.length());
     }
   }
 
@@ -305,12 +308,18 @@ final class Transmission {
 
   /** Serves a read or write piece by piece, on the thread that receives. */
   private void stream(Request request, ByteBuffer buffer) throws IOException {
-    answer(
-        request,
-        () ->
-            request.type() == Nbd.CMD_READ
-                ? streamRead(request, buffer)
-                : modify(request, _ -> streamWrite(request, buffer)));
+    if (request.type() == Nbd.CMD_READ) {
+      answer(request, () -> streamRead(request, buffer));
+      return;
+    }
+    AtomicBoolean received = new AtomicBoolean(); // a retry repeats only the flush
+    WriteThrough.Change<IOException> once =
+        _ -> {
+          if (!received.getAndSet(true)) {
+            streamWrite(request, buffer);
+          }
+        };
+    answer(request, () -> awaitingSpace(request, () -> modify(request, once)));
   }
 
   private void streamWrite(Request request, ByteBuffer buffer) throws IOException {
@@ -319,7 +328,11 @@ final class Transmission {
       wire.receive(piece(buffer, at, end).duplicate());
       try {
         long offset = at;
-        admit(offset, buffer.limit(), target -> target.write(offset, buffer));
+        var _ =
+            awaitingSpace(
+                request,
+                Calls.asCall(
+                    () -> admit(offset, buffer.limit(), target -> target.write(offset, buffer))));
       } catch (AshlarException | RuntimeException e) {
         wire.skip(end - at - buffer.limit());
         throw e;

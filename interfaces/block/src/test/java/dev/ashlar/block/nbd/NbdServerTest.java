@@ -150,11 +150,7 @@ final class NbdServerTest {
             Nbd.EINVAL, client.call(Nbd.CMD_WRITE, 0, 0, Nbd.MAX_PAYLOAD_BYTES + 1).error());
         assertEquals(Nbd.ENOSPC, client.call(Nbd.CMD_WRITE, 0, SIZE - 1, 2).error());
         assertEquals(Nbd.ENOSPC, client.call(Nbd.CMD_WRITE_ZEROES, 0, -1, 2).error());
-        assertEquals(
-            Nbd.ENOTSUP,
-            client
-                .call(Nbd.CMD_WRITE_ZEROES, Nbd.CMD_FLAG_NO_HOLE | Nbd.CMD_FLAG_FAST_ZERO, 0, 2)
-                .error());
+
         client.send(0, new byte[24]);
         assertThrows(EOFException.class, () -> client.receive(1));
       }
@@ -373,11 +369,25 @@ final class NbdServerTest {
       client.call(Nbd.CMD_WRITE_ZEROES, Nbd.CMD_FLAG_NO_HOLE, 8192, 8192);
       assertEquals(ByteBuffer.allocate(12288), client.call(Nbd.CMD_READ, 0, 4096, 12288).data());
       assertEquals(
-          ByteBuffer.wrap(RawClient.pack(4000, 0, 4096, 3, 8192, 0, 12, 3)),
+          ByteBuffer.wrap(RawClient.pack(4000, 0, 12300, 3)),
           client.call(Nbd.CMD_BLOCK_STATUS, 0, 96, 16300).data());
       assertEquals(
           ByteBuffer.wrap(RawClient.pack(4096, 0)),
           client.call(Nbd.CMD_BLOCK_STATUS, Nbd.CMD_FLAG_REQ_ONE, 0, -1).data());
+    }
+  }
+
+  @Test
+  void zeroingStoresNoDataEvenWithNoHole() throws IOException {
+    log.capacityBlocks = 1000;
+    try (RawClient client = connect().go("v", true)) {
+      for (int flag : new int[] {Nbd.CMD_FLAG_FUA, Nbd.CMD_FLAG_FAST_ZERO}) {
+        client.call(Nbd.CMD_WRITE, 0, 1L << 30, 4096);
+        int largest = -512; // as the kernel sends it
+        assertEquals(
+            0, client.call(Nbd.CMD_WRITE_ZEROES, Nbd.CMD_FLAG_NO_HOLE | flag, 0, largest).error());
+        assertEquals(new BlockDevice.Allocation(SIZE, false), volume.allocation(0, SIZE));
+      }
     }
   }
 

@@ -8,8 +8,6 @@ import dev.ashlar.mount.fuse.FileOperations;
 import dev.ashlar.mount.fuse.FuseFileSystem;
 import dev.ashlar.mount.fuse.NameOperations;
 import dev.ashlar.mount.fuse.NodeInfo;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.time.Duration;
@@ -34,10 +32,7 @@ record DiskFile(String name, LoopDriver.Disk disk, long size)
         this,
         null,
         null,
-        failure ->
-            failure instanceof AshlarException e && e.code() == ErrorCode.NO_SPACE
-                ? Errno.ENOSPC
-                : Errno.EIO,
+        _ -> Errno.EIO,
         EnumSet.of(FuseFileSystem.Feature.ASYNC_DIRECT_IO, FuseFileSystem.Feature.BOUNDED_MEMORY),
         READERS);
   }
