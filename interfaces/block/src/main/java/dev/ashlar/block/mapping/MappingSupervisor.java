@@ -124,6 +124,9 @@ final class MappingSupervisor {
   /** Tries until it succeeds, the device is gone, or the volume is no longer this mapping's. */
   private @Nullable OpenExport reconnect() throws IOException, InterruptedException {
     boolean nbd = mapping.driver() == LocalDevice.Driver.NBD;
+    if (nbd && !disconnected) {
+      startRequestTimeout();
+    }
     while (!disconnected && !(nbd && mapping.device().isEmpty())) {
       try {
         OpenExport export = open();
@@ -149,6 +152,17 @@ final class MappingSupervisor {
       }
     }
     return null;
+  }
+
+  private void startRequestTimeout() {
+    try {
+      Optional<LocalDevice> device = mapping.device();
+      if (device.isPresent()) {
+        NbdDriver.startRequestTimeout(device.get().index(), mapping.label());
+      }
+    } catch (IOException e) {
+      LOG.debug("The device is being detached: {}", e.getMessage());
+    }
   }
 
   /** The kernel has cached content that may be outdated. */

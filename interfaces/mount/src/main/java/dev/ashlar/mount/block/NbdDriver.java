@@ -15,10 +15,22 @@ import java.util.Scanner;
  * The kernel's NBD client, configured through netlink (linux/nbd-netlink.h). It takes over sockets
  * that have finished the handshake. When a socket dies, the device waits for another one and sends
  * the unanswered requests again.
+ *
+ * <p>The kernel looks at each unanswered request every 30 s. What it does then depends on whether
+ * the device has a request timeout:
+ *
+ * <ul>
+ *   <li>With one, it drops the socket and queues the request for the next one. The request fails if
+ *       no socket comes within the I/O timeout.
+ *   <li>Without one, it repeats the request only if the socket has been replaced.
+ * </ul>
+ *
+ * <p>So a device has a request timeout only while its socket is dead. Otherwise the server decides
+ * when a request fails, and a slow request disturbs no other.
  */
 public final class NbdDriver {
-  /** The kernel repeats a request only after this time, and then gives up on its socket. */
   private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
+  private static final long NO_TIMEOUT = 0;
 
   private static final Duration MODPROBE_TIMEOUT = Duration.ofSeconds(30);
   private static final String FAMILY = "nbd";
@@ -51,7 +63,7 @@ public final class NbdDriver {
       if (!Files.exists(Path.of("/sys/module", FAMILY))) {
         var _ = Programs.run(List.of("modprobe", "-q", FAMILY), MODPROBE_TIMEOUT);
       }
-      var _ = Netlink.family(FAMILY); // absent in other network namespaces
+      var _ = Netlink.family(FAMILY); // before Linux 6.4, absent in other network namespaces
       return true;
     } catch (IOException | Errno e) {
       return false;
@@ -73,7 +85,6 @@ public final class NbdDriver {
               .putLong(ATTR_SIZE_BYTES, size)
               .putLong(ATTR_BLOCK_SIZE_BYTES, LocalDevice.SECTOR_BYTES)
               .putLong(ATTR_SERVER_FLAGS, flags)
-              .putLong(ATTR_TIMEOUT, REQUEST_TIMEOUT.toSeconds())
               .putLong(ATTR_DEAD_CONN_TIMEOUT, ioTimeout.toSeconds())
               .query(ATTR_INDEX)
               .getInt();
@@ -93,6 +104,22 @@ public final class NbdDriver {
     } catch (Errno e) {
       throw new IOException(
           "Cannot reconnect /dev/nbd" + index + " (" + e.getMessage() + "); see dmesg", e);
+    }
+  }
+
+  /**
+   * Lets the requests of a dead socket fail after the I/O timeout, unless the device reconnects.
+   */
+  public static void startRequestTimeout(int index, String label) throws IOException {
+    try {
+      new Netlink(Netlink.family(FAMILY), CMD_RECONFIGURE)
+          .put(ATTR_BACKEND_IDENTIFIER, label)
+          .putInt(ATTR_INDEX, index)
+          .putLong(ATTR_TIMEOUT, REQUEST_TIMEOUT.toSeconds())
+          .send();
+    } catch (Errno e) {
+      throw new IOException(
+          "Cannot set the timeout of /dev/nbd" + index + ": " + e.getMessage(), e);
     }
   }
 
@@ -126,6 +153,7 @@ public final class NbdDriver {
       throws IOException {
     return new Netlink(Netlink.family(FAMILY), command)
         .put(ATTR_BACKEND_IDENTIFIER, label)
+        .putLong(ATTR_TIMEOUT, NO_TIMEOUT)
         .nest(ATTR_SOCKETS, 12)
         .nest(SOCK_ITEM, 8)
         .putInt(SOCK_FD, descriptor(socket));
