@@ -55,6 +55,7 @@ final class MappingGateway {
   private SocketChannel restart() throws IOException, InterruptedException {
     MappingSet.stop(set.gateway(), Duration.ZERO);
     Files.deleteIfExists(set.gatewaySocket().getPath());
+    var _ = IoFlusher.mark(); // not all threads of a command in the foreground have it
     Process process =
         new ProcessBuilder(ProcessCommands.gateway(set, settings))
             .redirectErrorStream(true)

@@ -48,6 +48,10 @@ final class MappingSetSupervisor {
   private final CountDownLatch ended = new CountDownLatch(1);
 
   MappingSetSupervisor(MappingSet set, MappingSettings settings) throws IOException {
+    if (!IoFlusher.mark()) {
+      LOG.warn(
+          "Without CAP_SYS_RESOURCE, mapped devices can stall when this host is short of memory");
+    }
     this.set = set;
     ioTimeout = settings.ioTimeout();
     gateway = new MappingGateway(set, settings);
