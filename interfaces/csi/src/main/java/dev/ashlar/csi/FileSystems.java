@@ -13,11 +13,25 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** Formats, checks, mounts and grows the file systems on this node's block devices. */
 record FileSystems(Cluster cluster) {
   private static final int BLKID_FOUND_NOTHING = 2;
   private static final int XFS_IN_PROGRESS = 126;
+  private static final String MKFS_XFS = "mkfs.xfs";
+
+  /**
+   * The profile of xfsprogs also covers future features, but some packages lack it, and that of 6.1
+   * does not parse. The other options name each feature before those that it depends on.
+   */
+  private static final List<List<String>> XFS_COMPATIBILITY =
+      List.of(
+          List.of("-c", "options=/usr/share/xfsprogs/mkfs/lts_5.15.conf"),
+          List.of("-m", "metadir=0"),
+          List.of("-n", "parent=0"),
+          List.of("-i", "exchange=0"),
+          List.of("-i", "nrext64=0"));
 
   /**
    * Returns the type of the file system. Formats a volume only if nothing has ever been written to
@@ -113,8 +127,33 @@ record FileSystems(Cluster cluster) {
     }
     var _ =
         type.equals("xfs")
-            ? Programs.output("mkfs.xfs", "-f", "-q", "-K", device)
+            ? formatXfs(device)
             : Programs.output("mkfs.ext4", "-F", "-q", "-m0", "-b4096", "-Enodiscard", device);
+  }
+
+  /**
+   * Returns the options with which Linux 5.15 can mount the result, whatever mkfs.xfs turns on by
+   * default. Dry runs sort out the options that it lacks, or that the profile has already set.
+   */
+  static List<String> compatibleXfsOptions(String mkfs, String device) throws IOException {
+    List<String> accepted = List.of();
+    for (List<String> option : XFS_COMPATIBILITY) {
+      List<String> tried = Stream.concat(accepted.stream(), option.stream()).toList();
+      if (Programs.run(command(List.of(mkfs, "-N", "-f"), tried, device)).exitCode() == 0) {
+        accepted = tried;
+      }
+    }
+    return accepted;
+  }
+
+  private static List<String> command(List<String> start, List<String> options, String device) {
+    return Stream.of(start, options, List.of(device)).flatMap(List::stream).toList();
+  }
+
+  private static String formatXfs(String device) throws IOException {
+    List<String> options = compatibleXfsOptions(MKFS_XFS, device);
+    return Programs.run(command(List.of(MKFS_XFS, "-f", "-q", "-K"), options, device))
+        .checked(MKFS_XFS);
   }
 
   /** Returns why the file system cannot grow now, if so. It stays usable at its old size. */
