@@ -69,6 +69,7 @@ csi:
   # The kubelet's real directory, not a link to it. On MicroK8s: /var/snap/microk8s/common/var/lib/kubelet
   kubeletDir: /var/lib/kubelet
   # Lets the mounter use the kernel's NBD driver, whose devices outlive the mounter's pod. That needs the host's network.
+  # With false, volumes are loop devices.
   nbd: true
   maxVolumesPerNode: 64
   # How long I/O waits for the cluster before it fails, such as 10m. Empty means no limit.

@@ -73,7 +73,7 @@ spec:
         - name: node
           image: "localhost/ashlar:0.8.0"
           args: [csi, "--endpoint=unix:///var/lib/kubelet/plugins/csi.ashlar.dev/csi.sock", "--node=$(NODE)",
-                 "--mounter=unix:///run/ashlar-csi/mounter.sock", --max-volumes=64]
+                 "--mounter=unix:///run/ashlar-csi/mounter.sock", --max-volumes=64, --block-driver=loop]
           securityContext: {privileged: true, runAsUser: 0, runAsGroup: 0}
           env:
             - {name: ASHLAR_CLUSTER, valueFrom: {configMapKeyRef: {name: ashlar-csi, key: cluster}}}

@@ -7,6 +7,7 @@
 {{- if and (dig "status" "numberReady" 0 $running) (not (hasPrefix "v3" .Capabilities.HelmVersion.Version)) }}
   {{- $image = (first $running.spec.template.spec.containers).image }}
 {{- end }}
+{{- $driver := ternary "" ", --block-driver=loop" $csi.nbd }}
 {{- $timeout := ternary "" (print ", --io-timeout=" $csi.ioTimeout) (empty $csi.ioTimeout) -}}
 # The processes that serve the volumes of a node run in this pod. Drain a node before you delete its pod.
 apiVersion: apps/v1
@@ -25,7 +26,7 @@ spec:
       automountServiceAccountToken: false
       shareProcessNamespace: true  # its init reaps the processes that end
       {{- if $csi.nbd }}
-      hostNetwork: true  # the NBD driver answers only there
+      hostNetwork: true  # before Linux 6.4, the NBD driver answers only there
       dnsPolicy: ClusterFirstWithHostNet
       {{- end }}
       nodeSelector: {{ toJson $csi.nodeSelector }}
@@ -79,7 +80,7 @@ spec:
         - name: node
           image: {{ quote .Values.image }}
           args: [csi, {{ print "--endpoint=unix://" $socket | quote }}, "--node=$(NODE)",
-                 "--mounter=unix:///run/ashlar-csi/mounter.sock", --max-volumes={{ $csi.maxVolumesPerNode }}{{ $timeout }}]
+                 "--mounter=unix:///run/ashlar-csi/mounter.sock", --max-volumes={{ $csi.maxVolumesPerNode }}{{ $timeout }}{{ $driver }}]
           securityContext: {privileged: true, runAsUser: 0, runAsGroup: 0}
           env:
             {{- include "ashlar.csiEnv" . | nindent 12 }}

@@ -2,6 +2,7 @@ package dev.ashlar.csi;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.ashlar.cli.ChoiceOption;
 import dev.ashlar.cli.ClusterOptions;
 import dev.ashlar.cli.CommandOptions;
 import dev.ashlar.cli.DescribedCommand;
@@ -37,6 +38,7 @@ final class CsiCommand extends DescribedCommand {
   private static final Logger LOG = LoggerFactory.getLogger(CsiCommand.class);
   private static final String SCHEME = "unix://";
   private static final int MAX_SOCKET_BYTES = 107;
+  private static final List<String> BLOCK_DRIVERS = List.of("nbd", "loop");
 
   /** The commands take a number of at most nine digits, which is given in seconds. */
   private static final Duration NO_LIMIT = Duration.ofDays(10_000);
@@ -77,6 +79,11 @@ final class CsiCommand extends DescribedCommand {
             "io-timeout",
             "DURATION",
             "how long a volume's I/O waits for the cluster; default: no limit"),
+        new ChoiceOption(
+            "block-driver",
+            "DRIVER",
+            "with --node: nbd or loop; default: nbd if the kernel has it",
+            BLOCK_DRIVERS),
         CommandOptions.flag(
             "serve-mounter", "run the mounter that --mounter connects to, instead of the plugin"));
   }
@@ -104,7 +111,11 @@ final class CsiCommand extends DescribedCommand {
             ? Mounter.remote(socket(in, "mounter"))
             : Mounter.local(() ->
                 program(config.masters(), Objects.requireNonNull(learned.get()), credentials));
-    Mappings mappings = new Mappings(mounter, in.duration("io-timeout", NO_LIMIT));
+    String driver = in.text("block-driver");
+    if (driver != null && !BLOCK_DRIVERS.contains(driver)) {
+      throw new UsageException("--block-driver must be nbd or loop, but is '" + driver + "'");
+    }
+    Mappings mappings = new Mappings(mounter, in.duration("io-timeout", NO_LIMIT), driver);
     if (mappings.ioTimeout().toSeconds() < 1 || mappings.ioTimeout().compareTo(NO_LIMIT) > 0) {
       throw new UsageException("--io-timeout must be from 1s to " + NO_LIMIT.toDays() + "d");
     }

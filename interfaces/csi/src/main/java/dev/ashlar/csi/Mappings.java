@@ -4,10 +4,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -15,8 +16,9 @@ import org.slf4j.LoggerFactory;
  * The block devices of this node's volumes.
  *
  * @param ioTimeout how long I/O waits for the cluster
+ * @param driver the kernel's driver for new devices, or null for the default of {@code volume map}
  */
-record Mappings(Mounter mounter, Duration ioTimeout) {
+record Mappings(Mounter mounter, Duration ioTimeout, @Nullable String driver) {
   private static final Logger LOG = LoggerFactory.getLogger(Mappings.class);
   private static final Pattern STALE =
       Pattern.compile("shows an earlier state|The earlier mapping");
@@ -41,9 +43,12 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
 
   /** Returns the device. A mapping that exists is reused, and grows to the size of its volume. */
   String map(String name, List<String> options) throws IOException {
-    return mounter.ashlar(
-        Stream.concat(Stream.of("volume", "map", name, timeoutOption()), options.stream())
-            .toArray(String[]::new));
+    List<String> arguments = new ArrayList<>(List.of("volume", "map", name, timeoutOption()));
+    if (driver != null) {
+      arguments.add("--driver=" + driver);
+    }
+    arguments.addAll(options);
+    return mounter.ashlar(arguments.toArray(String[]::new));
   }
 
   /** Whether mapping failed because an earlier mapping is dead, or its volume has changed. */

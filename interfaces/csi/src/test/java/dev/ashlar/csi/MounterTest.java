@@ -9,6 +9,7 @@ import dev.ashlar.csi.v1.RunResponse;
 import io.grpc.Context;
 import io.grpc.StatusRuntimeException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,6 +32,14 @@ class MounterTest {
     assertEquals(
         "volume map v --no-recall",
         Mounter.local(() -> List.of("echo")).ashlar("volume", "map", "v"));
+  }
+
+  @Test
+  void chosenDriverReachesTheMapCommand() throws Exception {
+    Mounter echo = Mounter.local(() -> List.of("echo"));
+    assertEquals(
+        "volume map v --io-timeout=60s --driver=loop --no-recall",
+        new Mappings(echo, Duration.ofMinutes(1), "loop").map("v", List.of()));
   }
 
   /** Otherwise each retry of the kubelet would start another command. */

@@ -341,7 +341,7 @@ class NodeTest {
     fs.unlink(link.directory(), link.name());
 
     NodeService node =
-        new NodeService(new Cluster(fs), "a", new Mappings(late, Duration.ofMinutes(1)), 0);
+        new NodeService(new Cluster(fs), "a", new Mappings(late, Duration.ofMinutes(1), null), 0);
     fails(Status.Code.FAILED_PRECONDITION, () -> node.expand(pod.at(pod.target)));
     assertEquals(List.of(), node.mappings().of(id));
   }
