@@ -12,9 +12,9 @@ my @reversed = reverse @storage;
 my $path = sub ($disk) { scalar plugin->path($scfg, $disk, 'pool') };
 
 on 'a';
-for my $host (11, 15, 16) {
+for my $host (11, 16, 17, 18) {
     local *PVE::Storage::APIVER = sub { $host };
-    is plugin->api, $host > 15 ? 15 : $host, "the version for a host with API $host";
+    is plugin->api, $host > 17 ? 17 : $host, "the version for a host with API $host";
 }
 is_deeply \@PVE::Storage::Plugin::SHARED_STORAGE, ['ashlar'], 'the storage is always shared';
 is_deeply [plugin->parse_volname('base-1-disk-0/vm-2-disk-1')], ['images', 'vm-2-disk-1', 2, 'base-1-disk-0', 1, 0, 'raw'],

@@ -39,7 +39,7 @@ our $LIST_FOREIGN_DISKS = 0;
 our $STATUS_SECONDS = 4;
 my $STATUS_CACHE_SECONDS = 25;
 
-my $NEWEST_API = 15;
+my $NEWEST_API = 17;
 my $TEMPLATE_SNAPSHOT = '__base__';
 my $STREAM_FORMAT = 'raw+size';
 my $NAME = qr/(?:vm|base)-\d+-[\w.+-]+/a;
