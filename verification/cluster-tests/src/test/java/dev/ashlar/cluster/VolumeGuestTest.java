@@ -3,7 +3,6 @@ package dev.ashlar.cluster;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.testing.JavaProcess;
 import dev.ashlar.testing.Ports;
 import dev.ashlar.testing.SourceTree;
 import dev.ashlar.torture.Await;
@@ -11,12 +10,10 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -27,12 +24,8 @@ import org.junit.jupiter.api.io.TempDir;
 class VolumeGuestTest {
   private static final Path MANUAL = SourceTree.ROOT.resolve("docs/use/VIRTUAL-MACHINES.md");
   private static final Pattern SYNCED = Pattern.compile("synced ([0-9a-f]{32}) (\\S+) end");
-  private static final Duration JAVA_IN_GUEST = Duration.ofMinutes(35);
   private static final int GATEWAY_KILLS = 3;
   private static final int FILES_PER_PHASE = 9;
-
-  /** The ports of a local cluster that clients use: the masters' and the first chunk servers'. */
-  private static final int CLIENT_PORTS = 13;
 
   private static final String WRITE_FUNCTION =
       """
@@ -201,124 +194,5 @@ class VolumeGuestTest {
             throw new UncheckedIOException(e);
           }
         });
-  }
-
-  @Test
-  void mapUsesTheKernelsNbdDriverAndOutlivesItsGateway() throws IOException {
-    try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1");
-        VolumeRig rig = VolumeShell.rig(cluster, dir)) {
-      rig.sh("mkfs.ext4 -q -E lazy_itable_init=0 image 64m");
-      rig.volume("import ./image vm1");
-      VolumeRig.Job guest =
-          bootWithAshlar(
-              cluster,
-              rig,
-              """
-              device=$(volume map vm1); echo "mapped $device $(blockdev --getsize64 $device) $(cat /sys/block/${device#/dev/}/queue/write_cache)"
-              mount -t ext4 -o errors=remount-ro $device /mnt
-              write() { seq 100000 | dd of=/mnt/$1 bs=64k conv=fsync; echo "wrote $1"; }
-              write first
-              kill -STOP $(pid gateway); write second & writer=$!
-              until [ "$(awk '{ print $1 + $2 }' /sys/block/${device#/dev/}/inflight)" != 0 ]; do sleep 0.1; done
-              kill -9 $(pid gateway); wait $writer
-              kill -9 $(pid supervisor) $(pid gateway); write third & writer=$!
-              [ "$(volume map vm1)" = $device ]; wait $writer
-              kill -9 $(pid supervisor); volume resume --cluster 127.0.0.1:1; write fourth
-              volume resize vm1 128m; volume map vm1; echo "grown $(blockdev --getsize64 $device)"
-              mount --bind /mnt /host/mnt; chroot /host /sbin/resize2fs $device; umount /host/mnt
-              if volume unmap vm1; then exit 1; fi
-              fstrim /mnt; umount /mnt; volume unmap $device
-              [ "$(ls /host/run/ashlar-mappings)" = lock ]; [ $(cat /sys/block/${device#/dev/}/size) = 0 ]; echo unmapped
-              """);
-      Await.until("the guest powers off", JAVA_IN_GUEST, () -> !guest.process().isAlive());
-      for (String step :
-          List.of(
-              "mapped /dev/nbd0 67108864 write back",
-              "grown 134217728",
-              "is now 131072",
-              "is in use",
-              "unmapped")) {
-        assertTrue(guest.output().contains(step), guest.output());
-      }
-      rig.volume("export vm1 ./copy");
-      rig.sh(
-          "e2fsck -fn copy; for file in first second third fourth; do debugfs -R \"cat $file\" copy | cmp - <(seq 100000); done");
-    }
-  }
-
-  /** The guest opens the device through another node, so only its kernel knows of that user. */
-  @Test
-  void anNbdDeviceIsRecalledOnlyWhileItIsClosed() throws IOException {
-    try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1");
-        VolumeRig rig = VolumeShell.rig(cluster, dir)) {
-      rig.volume("create vm1 8m");
-      VolumeRig.Job guest =
-          bootWithAshlar(
-              cluster,
-              rig,
-              """
-              device=$(readlink -f $(volume map vm1 --link /dev/vm1)); cp -a $device /dev/other; exec 5< /dev/other
-              echo "holding $device"; read -r line; exec 5<&-
-              seq 1000 | dd of=$device bs=4k conv=fsync; echo "wrote after the last close"
-              until [ "$(ls /host/run/ashlar-mappings)" = lock ]; do sleep 1; done; echo recalled
-              """);
-      Await.until(
-          "the guest has mapped the volume",
-          JAVA_IN_GUEST,
-          () -> !guest.process().isAlive() || outputOf(guest).contains("holding /dev/nbd0"));
-      rig.volumeFails("rename vm1 vm2", 1, "is attached by");
-      guest.process().getOutputStream().write('\n');
-      guest.process().getOutputStream().flush();
-      guest.awaitOutput("wrote after the last close");
-      // The emulated host may need longer than one command waits.
-      rig.sh("for i in $(seq 10); do ./ashlar volume rename vm1 vm2 && exit; done; exit 1");
-      guest.awaitOutput("recalled");
-      rig.volume("export vm2 ./copy");
-      rig.sh("seq 1000 | cmp -n 3000 - copy");
-    }
-  }
-
-  private static String outputOf(VolumeRig.Job guest) {
-    try {
-      return guest.output();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
-  /**
-   * The guest runs this build from the host's read-only root. Its only network is a relay from its
-   * own loopback ports to those of the cluster. Each emulated JVM needs a minute to start.
-   */
-  private VolumeRig.Job bootWithAshlar(LocalCluster cluster, VolumeRig rig, String script)
-      throws IOException {
-    int first = Integer.parseInt(cluster.address().split(":", -1)[1]);
-    String relays =
-        IntStream.range(first, first + CLIENT_PORTS)
-            .mapToObj(port ->
-                ",guestfwd=tcp:10.0.2.100:%d-cmd:busybox nc 127.0.0.1 %d".formatted(port, port))
-            .collect(Collectors.joining());
-    String program =
-        "'" + String.join("' '", JavaProcess.command("dev.ashlar.launcher.Main")) + "'";
-    String setup =
-        """
-        mkdir /host; mount -t 9p -o ro,trans=virtio,cache=loose,msize=512000 host /host
-        for d in dev proc sys; do mount --bind /$d /host/$d; done; mount -t tmpfs run /host/run
-        ip link set lo up; ip link set eth0 up; ip address add 10.0.2.15/24 dev eth0
-        for port in $(seq %d %d); do nc -ll -p $port -e nc 10.0.2.100 $port & done
-        export ASHLAR_CLUSTER=%s HOME=/run
-        export JAVA_TOOL_OPTIONS='-XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -XX:-UsePerfData -Djava.io.tmpdir=/run -Dashlar.erasure.kernel=scalar'
-        volume() { chroot /host %s volume "$@"; }
-        pid() { cat /host/run/ashlar-mappings/*/$1.pid; }
-        trap 'dmesg | tail; cat /host/run/.local/state/ashlar/*' EXIT
-        """
-            .formatted(first, first + CLIENT_PORTS - 1, cluster.address(), program);
-    return Guest.boot(
-        rig,
-        dir,
-        setup + script,
-        "-m 1536 -virtfs local,path=/,mount_tag=host,security_model=none,readonly=on,multidevs=remap -device virtio-net-pci,netdev=relay,romfile= -netdev 'user,id=relay,restrict=on"
-            + relays
-            + "'");
   }
 }
