@@ -511,7 +511,7 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** The operations for Ashlar's own gateways and jobs. They may change in any release. */
   public InternalOperations internal() {
-    return new InternalOperations(services, newFiles);
+    return new InternalOperations(services, newFiles, throttle);
   }
 
   /** Takes, lists, compares and removes the snapshots of directories. */

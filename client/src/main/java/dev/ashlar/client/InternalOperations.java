@@ -1,10 +1,15 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.compact.WriterThrottle;
+import dev.ashlar.client.internal.file.MutableFile;
 import dev.ashlar.client.internal.file.PutOptions;
+import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.SessionChannel;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommandChannel;
 import dev.ashlar.protocol.message.CommittedRequest;
@@ -24,8 +29,10 @@ import java.util.OptionalLong;
 public final class InternalOperations {
   private final ClientServices services;
   private final NewFiles newFiles;
+  private final WriterThrottle throttle;
 
-  InternalOperations(ClientServices services, NewFiles newFiles) {
+  InternalOperations(ClientServices services, NewFiles newFiles, WriterThrottle throttle) {
+    this.throttle = throttle;
     this.newFiles = newFiles;
     this.services = services;
   }
@@ -83,6 +90,79 @@ public final class InternalOperations {
   /** Submits any command in the session of this client. */
   public CommandChannel commandChannel() {
     return new SessionChannel(services.masters(), services.config().uid(), services.config().gid());
+  }
+
+  /** Opens a file for writing with a command that grants its lease. */
+  public FileHandle open(Command lease) throws AshlarException {
+    return new FileHandle(OpenMode.WRITE, MutableFile.open(services, throttle, lease));
+  }
+
+  /** The epoch of a handle's write lease. */
+  public long leaseEpoch(FileHandle handle) throws AshlarException {
+    return handle.writable().leaseEpoch();
+  }
+
+  /** Asks the masters whether a handle still has its write lease, and fails if it has not. */
+  public void confirmLease(FileHandle handle) throws AshlarException {
+    handle.writable().renewLease();
+  }
+
+  /**
+   * Makes an empty file share all data of another, in steps of bounded cost. Fails with
+   * VERSION_GONE if that changes.
+   */
+  public void share(Attr source, FileHandle target) throws AshlarException {
+    long done = 0;
+    for (long step = 1; step > 0 && done < source.size(); done += step) {
+      step =
+          target
+              .writable()
+              .cloneRange(source.inode(), done, done, source.size() - done, false)
+              .length();
+    }
+    if (services
+            .masters()
+            .query(new MasterRequest.GetAttr(source.inode()), MasterReply.AttrReply.class)
+            .attr()
+            .version()
+        != source.version()) {
+      throw new AshlarException(
+          ErrorCode.VERSION_GONE, "The source has changed while it was copied");
+    }
+  }
+
+  /** A client lease, which shows the masters that its holder is alive. It is taken on first use. */
+  public Presence newPresence() {
+    return new Presence(new ClientLease(services, Duration.ZERO));
+  }
+
+  /** See {@link #newPresence}. Thread-safe. */
+  public static final class Presence implements AutoCloseable {
+    private final ClientLease lease;
+
+    private Presence(ClientLease lease) {
+      this.lease = lease;
+    }
+
+    /** Returns the epoch of the lease, which is taken again if it has ended. */
+    public long acquire() throws AshlarException {
+      return lease.call(epoch -> epoch);
+    }
+
+    /** Whether the lease lasts, as far as this client knows. */
+    public boolean isHeld() {
+      return lease.current() != 0;
+    }
+
+    /** Notes that the masters have ended a lease. */
+    public void lost(long epoch) {
+      lease.lost(epoch);
+    }
+
+    @Override
+    public void close() {
+      lease.close();
+    }
   }
 
   /**

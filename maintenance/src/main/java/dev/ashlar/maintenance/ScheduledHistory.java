@@ -2,6 +2,7 @@ package dev.ashlar.maintenance;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.recall.DirectoryRecall;
+import dev.ashlar.client.recall.RecallRequests;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
@@ -14,7 +15,6 @@ import dev.ashlar.protocol.message.TreeCommand.CreateSnapshot;
 import dev.ashlar.protocol.message.TreeReply.Protection;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
 import dev.ashlar.volume.catalog.VolumeRef;
-import dev.ashlar.volume.lease.Recall;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -171,7 +171,7 @@ interface ScheduledHistory {
 
     @Override
     public boolean recall(List<String> names) throws AshlarException {
-      Recall recall = new Recall(files, world);
+      RecallRequests recall = new RecallRequests(files, world);
       for (String name : names) {
         Calls.attempt(
             () -> recall.request(files.lookup(directory, volume + "@" + name).inode()),

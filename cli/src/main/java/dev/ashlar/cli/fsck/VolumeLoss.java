@@ -24,10 +24,11 @@ public record VolumeLoss(String name, List<Range> lost, String detail, boolean a
   /**
    * The effect of lost chunks in a file of the store that volumes share with their snapshots.
    *
+   * @param volumes those that use the store
    * @param readers the logs in the same directory that may need these chunks
    * @param detail what has happened to the store
    */
-  public record StoreLoss(List<String> readers, String detail) {}
+  public record StoreLoss(List<String> volumes, List<String> readers, String detail) {}
 
   /** The lost ranges of each chunk, as offsets in it. It has none for a readable chunk. */
   @FunctionalInterface

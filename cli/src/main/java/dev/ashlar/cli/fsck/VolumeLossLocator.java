@@ -7,15 +7,15 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.damage.LostPiece;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
-import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.Damage;
 import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.files.LossFinder;
 import dev.ashlar.volume.files.LostExtents;
-import dev.ashlar.volume.files.StoreName;
 import dev.ashlar.volume.files.VolumeDirectory;
+import dev.ashlar.volume.inspection.StoreFamily;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -24,9 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -141,42 +139,33 @@ public final class VolumeLossLocator {
   /** Describes the loss in a file of the store that volumes share with their snapshots. */
   public StoreLoss locateInStore(
       AshlarFileSystem fs, String directory, String file, LostChunks lostChunks) {
-    StoreName name = StoreName.parse(file).filter(StoreName::isLinked).orElse(null);
-    if (name == null) {
-      return new StoreLoss(List.of(), WORKING_COPY);
-    }
+    List<String> linking =
+        VolumeFiles.isReserved(file) ? List.of(VolumeFiles.volumeOf(file)) : List.of();
     try {
-      VolumeDirectory files =
-          new VolumeDirectory(fs, RealWorld.INSTANCE, fs.resolve(directory).attr().inode());
-      if (name.kind() == StoreName.Kind.DATA) {
-        return new StoreLoss(readers(files, name.store()), DATA);
+      StoreFamily family =
+          StoreFamily.of(
+                  new VolumeDirectory(fs, RealWorld.INSTANCE, fs.resolve(directory).attr().inode()),
+                  file)
+              .orElse(null);
+      if (family == null) {
+        return new StoreLoss(linking, List.of(), WORKING_COPY);
       }
+      List<String> volumes = family.logs().stream().map(VolumeFiles::volumeOf).distinct().toList();
       List<LostExtents> copies = new ArrayList<>();
-      for (VolumeDirectory.Link link : files.links(name.volume(), name.store())) {
-        if (link.name().kind() == StoreName.Kind.INDEX) {
-          copies.add(finder(fs, lostChunks).in(link.file().inode()));
-        }
+      for (long index :
+          family.kind() == StoreFileRow.Kind.INDEX ? family.indexInodes() : List.<Long>of()) {
+        copies.add(finder(fs, lostChunks).in(index));
       }
-      return !copies.isEmpty() && LostExtents.overlap(copies)
-          ? new StoreLoss(readers(files, name.store()), BOTH_INDEX_COPIES)
-          : new StoreLoss(List.of(), ONE_INDEX_COPY);
+      return switch (family.kind()) {
+        case LOG -> new StoreLoss(volumes, List.of(), WORKING_COPY);
+        case LANE -> new StoreLoss(volumes, family.logs(), DATA);
+        case INDEX ->
+            LostExtents.overlap(copies)
+                ? new StoreLoss(volumes, family.logs(), BOTH_INDEX_COPIES)
+                : new StoreLoss(volumes, List.of(), ONE_INDEX_COPY);
+      };
     } catch (AshlarException e) {
-      return new StoreLoss(List.of(), String.valueOf(e.getMessage()));
+      return new StoreLoss(linking, List.of(), String.valueOf(e.getMessage()));
     }
-  }
-
-  /** The volumes that link a store, and their snapshots. */
-  private static List<String> readers(VolumeDirectory directory, long store)
-      throws AshlarException {
-    List<String> names = directory.entries("").stream().map(MasterReply.Entry::name).toList();
-    Set<String> members =
-        names.stream()
-            .flatMap(name -> StoreName.parse(name).stream())
-            .filter(name -> name.store() == store)
-            .map(StoreName::volume)
-            .collect(Collectors.toSet());
-    return names.stream()
-        .filter(name -> !VolumeFiles.isReserved(name) && members.contains(name.split("@", 2)[0]))
-        .toList();
   }
 }

@@ -3,7 +3,6 @@ package dev.ashlar.cli.fsck;
 import dev.ashlar.cli.fsck.VolumeLoss.LostChunks;
 import dev.ashlar.cli.fsck.VolumeLoss.StoreLoss;
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.protocol.internal.volume.ReservedNames;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -24,7 +23,7 @@ public final class VolumeLosses {
   /** An entry of the volume directory, or of that directory in a snapshot of it or of the root. */
   private static final Pattern ENTRY =
       Pattern.compile(
-          "(/\\.volumes|/\\.volumes/\\.snapshots/([^/]+)|/\\.snapshots/([^/]+)/\\.volumes)/([^./@][^/]*)");
+          "(/\\.volumes|/\\.volumes/\\.snapshots/([^/]+)|/\\.snapshots/([^/]+)/\\.volumes)/((?:[^./@]|\\.store-)[^/]*)");
 
   private VolumeLosses() {}
 
@@ -32,7 +31,7 @@ public final class VolumeLosses {
   public static boolean describes(String path) {
     Matcher entry = ENTRY.matcher(path);
     return entry.matches()
-        && (VolumeFiles.isReserved(entry.group(4)) || nameOf(entry, entry.group(4)).isPresent());
+        && (isOfStore(entry.group(4)) || nameOf(entry, entry.group(4)).isPresent());
   }
 
   /**
@@ -78,11 +77,12 @@ public final class VolumeLosses {
     Map<String, Set<String>> storeDetails = new HashMap<>();
     for (Matcher entry : paths.stream().map(ENTRY::matcher).filter(Matcher::matches).toList()) {
       String file = entry.group(4);
-      if (VolumeFiles.isReserved(file)) {
+      if (isOfStore(file)) {
         StoreLoss store = locator.locateInStore(fs, entry.group(1), file, chunks);
         store.readers().forEach(log -> nameOf(entry, log).ifPresent(candidates::add));
-        nameOf(entry, ReservedNames.volumeOf(file))
-            .ifPresent(name ->
+        store.volumes().stream()
+            .flatMap(volume -> nameOf(entry, volume).stream())
+            .forEach(name ->
                 storeDetails.computeIfAbsent(name, _ -> new LinkedHashSet<>()).add(store.detail()));
       } else {
         nameOf(entry, file).ifPresent(logs::add);
@@ -109,5 +109,9 @@ public final class VolumeLosses {
     return snapshot == null
         ? Optional.of(log)
         : Optional.of(log + "@" + snapshot).filter(_ -> VolumeFiles.isLive(log));
+  }
+
+  private static boolean isOfStore(String file) {
+    return file.startsWith(VolumeFiles.STORE_PREFIX) || VolumeFiles.isReserved(file);
   }
 }

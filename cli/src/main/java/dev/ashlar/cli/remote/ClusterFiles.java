@@ -10,7 +10,6 @@ import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.Guard;
 import dev.ashlar.client.Owner;
-import dev.ashlar.client.Paths;
 import dev.ashlar.client.ProgressListener;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.VolumeGuard;
@@ -23,16 +22,21 @@ import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.Modes;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.replication.Trees;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.Closeable;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -374,8 +378,22 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   }
 
   @Override
-  public void completeVolumeCopy(String sourcePath, String copy) throws AshlarException {
-    long directory = fs.resolve(Paths.parent(sourcePath)).attr().inode();
-    VolumeFileCopies.complete(fs, directory, Paths.name(sourcePath), copy);
+  public void cloneVolume(String sourcePath, long source, String name) throws AshlarException {
+    List<String> parts = List.of(sourcePath.split("/", -1));
+    int snapshots = parts.indexOf(SnapshotIds.DIRECTORY);
+    VolumeRef snapshot =
+        snapshots < 0
+            ? VolumeRef.parse(parts.getLast())
+            : new VolumeRef(parts.getLast(), parts.get(snapshots + 1));
+    if (!snapshot.isSnapshot()) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          sourcePath
+              + " is a volume; take a snapshot with "
+              + ShellWords.command("ashlar volume snapshot %s", snapshot + "@SNAP")
+              + ", and copy that with 'ashlar volume clone'");
+    }
+    new VolumeService(fs, RealWorld.INSTANCE, "ashlar cp", Duration.ofSeconds(30))
+        .cloneSnapshot(snapshot, source, VolumeRef.parse(name));
   }
 }

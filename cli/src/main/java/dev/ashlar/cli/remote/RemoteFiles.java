@@ -175,6 +175,9 @@ public interface RemoteFiles extends RemoteNames {
   /** The part of a quota's used bytes that is in files without a name, such as parts. */
   long unnamedBytes(TreeReply.Quota quota) throws AshlarException;
 
-  /** Gives a file that was cloned into the volume directory the store that its source uses. */
-  void completeVolumeCopy(String sourcePath, String copy) throws AshlarException;
+  /**
+   * Makes a volume from the file of a snapshot, which may be a volume in the snapshot of a
+   * directory.
+   */
+  void cloneVolume(String sourcePath, long source, String name) throws AshlarException;
 }

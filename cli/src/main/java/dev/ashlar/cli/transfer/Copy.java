@@ -188,14 +188,10 @@ public final class Copy {
     boolean isVolume =
         place.path().equals(VolumeFiles.DIRECTORY + "/" + place.name())
             && Paths.parent(path).contains(VolumeFiles.DIRECTORY);
-    // Each log gets the files of its store with it, and two volumes must share one index.
-    if (!isVolume || !VolumeFiles.isReserved(Paths.name(path))) {
-      if (!Calls.attempt(() -> cloneFile(listed, place), ErrorCode.NOT_FOUND)) {
-        cloneFile(files.resolve(path, !recursive).attr(), place); // replaced since it was listed
-      }
-      if (isVolume) {
-        files.completeVolumeCopy(path, place.name());
-      }
+    if (isVolume && !VolumeFiles.isInternal(Paths.name(path))) {
+      files.cloneVolume(path, listed.inode(), place.name());
+    } else if (!isVolume && !Calls.attempt(() -> cloneFile(listed, place), ErrorCode.NOT_FOUND)) {
+      cloneFile(files.resolve(path, !recursive).attr(), place); // replaced since it was listed
     }
     progress.bytes(listed.size());
     progress.file();

@@ -525,7 +525,9 @@ public final class FakeRemote implements RemoteFiles {
   }
 
   @Override
-  public void completeVolumeCopy(String sourcePath, String copy) throws AshlarException {}
+  public void cloneVolume(String sourcePath, long source, String name) {
+    throw new UnsupportedOperationException();
+  }
 
   @Override
   public Attr commit(FileWriter writer, @Nullable FileAttributes attributes, String chosenPolicy)

@@ -1,25 +1,23 @@
 package dev.ashlar.client.recall;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.message.AttachmentCommand;
+import dev.ashlar.protocol.message.MasterReply;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes, repeats and times the requests with which one operation recalls unused mappings. A
- * request is a new token in an extended attribute, which the mappings watch. Thread-safe.
+ * Sends, repeats and times the requests with which one operation recalls unused mappings. For one
+ * thread.
  */
 public final class RecallRequests {
-  static final String ATTRIBUTE = "system.volume.recall";
-
   /** How long the mappings get to notice a request and to disconnect. */
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
@@ -31,53 +29,52 @@ public final class RecallRequests {
 
   private final AshlarFileSystem fs;
   private final World world;
-  private final Map<Long, Deadline> nextRequests = new ConcurrentHashMap<>();
-  private volatile @Nullable Deadline timeout;
-  private volatile @Nullable Deadline requestPeriod;
+  private final Map<Long, Deadline> nextRequests = new HashMap<>();
+  private @Nullable Deadline timeout;
+  private @Nullable Deadline requestPeriod;
 
   public RecallRequests(AshlarFileSystem fs, World world) {
     this.fs = fs;
     this.world = world;
   }
 
-  /** The token of the latest request, or an empty text. NOT_FOUND if the inode is gone. */
-  public static String latest(AshlarFileSystem fs, long inode) throws AshlarException {
-    return Calls.orElse(
-        () -> new String(fs.getxattr(inode, ATTRIBUTE), UTF_8), "", ErrorCode.NO_ATTRIBUTE);
-  }
-
   /**
-   * Makes or repeats the request, unless the last one is recent. If the masters refuse it, as for a
-   * locked snapshot, the caller's own operation reports the obstacle.
+   * Makes or repeats the request, unless the last one is recent. If the masters refuse it, the
+   * caller's own operation reports the obstacle.
    *
-   * @param suffix follows the token
+   * @param subject see {@link AttachmentCommand.RecallMappings}
    */
-  public void request(long inode, String suffix) throws AshlarException {
-    Deadline next = nextRequests.get(inode);
-    Deadline period = requestPeriod;
-    if (next != null && (!next.expired() || (period != null && period.expired()))) {
+  public void request(long subject) throws AshlarException {
+    Deadline next = nextRequests.get(subject);
+    if (next != null && (!next.expired() || (requestPeriod != null && requestPeriod.expired()))) {
       return;
     }
-    nextRequests.put(inode, new Deadline(world, REPEAT_INTERVAL));
-    byte[] token = (Long.toHexString(world.secure().nextLong()) + suffix).getBytes(UTF_8);
-    boolean stored =
+    nextRequests.put(subject, new Deadline(world, REPEAT_INTERVAL));
+    boolean sent =
         Calls.attempt(
-            () -> fs.setxattr(inode, ATTRIBUTE, token, false, false),
+            () ->
+                fs.internal()
+                    .commandChannel()
+                    .submit(new AttachmentCommand.RecallMappings(subject), MasterReply.Done.class),
             ErrorCode.PERMISSION,
-            ErrorCode.NO_SPACE,
-            ErrorCode.NOT_FOUND);
-    if (stored && timeout == null) {
+            ErrorCode.NOT_FOUND,
+            ErrorCode.UNSUPPORTED_VERSION);
+    if (sent && timeout == null) {
       timeout = new Deadline(world, TIMEOUT);
       requestPeriod = new Deadline(world, REQUEST_PERIOD);
     }
   }
 
+  /** Whether a request has reached a mapping. */
+  public boolean hasRecalled() {
+    return timeout != null;
+  }
+
   /**
-   * Waits before the caller's next attempt. Returns false if no request was made, or if the
-   * mappings have had their time. Only one thread may call this.
+   * Waits before the caller's next attempt. Returns false if no mapping was recalled, or if they
+   * have had their time.
    */
   public boolean pause() {
-    Deadline started = timeout;
-    return started != null && started.pause();
+    return timeout != null && timeout.pause();
   }
 }

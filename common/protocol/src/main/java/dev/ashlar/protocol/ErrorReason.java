@@ -38,5 +38,13 @@ public enum ErrorReason {
   /** PERMISSION: a bucket with versioning could not keep a version through this change. */
   VERSIONED,
   /** PERMISSION: like {@link #VERSIONED}, for a move or a link that a copy can replace. */
-  NEEDS_COPY
+  NEEDS_COPY,
+  /** LEASE_LOST: another process uses the volume. */
+  VOLUME_IN_USE,
+  /** LEASE_LOST: the client is fenced from the volume. */
+  FENCED,
+  /** CONFLICT: the snapshot has yet to be absorbed by its store. */
+  NOT_ABSORBED,
+  /** PERMISSION: the bytes are in a lane of another volume, and not granted to the sender. */
+  NOT_GRANTED
 }

@@ -29,8 +29,8 @@ public final class FeatureLevel {
   /** An NBD gateway without credentials needs --insecure to open a cluster to the network. */
   public static final int GATEWAY_CONSENT = 8;
 
-  /** Credentials with a volume limit cover the volumes that they have removed and that are kept. */
-  public static final int KEPT_VOLUMES = 8;
+  /** Volumes, their snapshots, stores and attachments are rows. */
+  public static final int VOLUME_ROWS = 8;
 
   /** A file follows a new default policy unless someone has chosen its own. */
   public static final int CHOSEN_POLICIES = 8;

@@ -8,7 +8,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.SafeText;
-import dev.ashlar.protocol.access.KeptVolumeNames;
+import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.health.Acknowledgement;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
@@ -91,7 +91,7 @@ public final class UncoveredData {
         continue;
       }
       from = Keys.next(next.getFirst().key());
-      if (covered.contains(path + "/" + name) || (volumes && KeptVolumeNames.matches(name))) {
+      if (covered.contains(path + "/" + name) || (volumes && !SnapshotNames.isValid(name))) {
         continue;
       }
       if (!volumes) {

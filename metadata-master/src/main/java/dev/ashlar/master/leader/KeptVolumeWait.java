@@ -1,11 +1,8 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.state.catalog.VolumeTable;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Rows.EntryRow;
-import dev.ashlar.protocol.access.KeptVolumeNames;
-import dev.ashlar.protocol.internal.volume.VolumeFiles;
-import dev.ashlar.protocol.message.Attr;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -23,7 +20,7 @@ final class KeptVolumeWait {
 
   private final Metadata metadata;
 
-  /** The first entry of a removed volume at the last sample that had one. */
+  /** The key of a removed volume at the last sample that had one. */
   private byte[] first = new byte[0];
 
   private long sampledNs;
@@ -46,12 +43,8 @@ final class KeptVolumeWait {
     }
     sampledNs = nowNs;
     List<byte[]> keys =
-        metadata.read(t -> {
-          EntryRow volumes = t.entry(Attr.ROOT, VolumeFiles.DIRECTORY.substring(1));
-          return volumes == null
-              ? List.of()
-              : t.keys(Table.ENTRIES.key(volumes.inode(), KeptVolumeNames.PREFIX), 1);
-        });
+        metadata.read(t ->
+            new VolumeTable(t).isActive() ? t.keys(Table.REMOVED_VOLUMES.key(), 1) : List.of());
     if (!keys.isEmpty()) {
       seenNs = nowNs;
       waitingSinceNs = Arrays.equals(keys.getFirst(), first) ? waitingSinceNs : null;

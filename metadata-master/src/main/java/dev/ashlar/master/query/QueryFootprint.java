@@ -9,6 +9,7 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.TreeRequest;
+import dev.ashlar.protocol.message.VolumeRequest;
 import java.util.function.Consumer;
 
 /**
@@ -76,6 +77,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           TreeRequest.GetFrozenAttr _,
           NodeRequest.Query _,
           NodeRequest.GetDeleted _,
+          VolumeRequest _,
           MasterRequest.Posix _ ->
           NONE;
       // These are not about files.

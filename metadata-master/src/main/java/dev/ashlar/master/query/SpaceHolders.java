@@ -106,7 +106,9 @@ public record SpaceHolders(
         bytes(
             t,
             entries,
-            (name, _) -> VolumeFiles.isLive(name) || ReservedNames.isStoreContent(name));
+            (name, inode) ->
+                (VolumeFiles.isLive(name) && !Origin.isFrozen(t, inode))
+                    || ReservedNames.isStoreContent(name));
     long inFrozen = bytes(t, entries, (_, inode) -> Origin.isFrozen(t, inode));
     long live = stored.take(inLiveVolumes);
     long volumeSnapshots = stored.take(inVolumes - inLiveVolumes - inFrozen);

@@ -1,16 +1,17 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.state.catalog.VolumeTable;
 import dev.ashlar.master.state.cluster.AlertTables;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.Plural;
-import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.internal.notify.NotifyTarget;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.AdminRequest;
 import dev.ashlar.protocol.message.AlertRequest;
+import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -27,13 +28,20 @@ import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.VolumeCommand;
+import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.protocol.message.VolumeRow;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Describes requests in plain words, for the history and the audit log. */
-record Actions(Metadata metadata) {
+/**
+ * Describes requests in plain words, for the history and the audit log.
+ *
+ * @param reply the answer to a command; else null
+ */
+record Actions(Metadata metadata, @Nullable Message reply) {
   private static final String BYPASSING = " with the bypass of governance mode";
   private static final Map<String, String> SETTINGS =
       Map.of(
@@ -131,6 +139,12 @@ record Actions(Metadata metadata) {
           "deleted the old version " + path(m.parent()) + "/" + m.name();
       case Command.Unlink m -> volume("removed", m.parent(), m.name());
       case Command.Rename m -> renameOfVolume(m);
+      case VolumeCommand m ->
+          reply instanceof VolumeReply.Changed changed ? describeChange(m, changed.volume()) : null;
+      case AttachmentCommand.FenceVolume m when m.permit() == null ->
+          ofVolume("detached by force", m.volume());
+      case AttachmentCommand.Unfence m ->
+          ofVolume("let " + m.client() + " write again", m.volume());
       case ExtentCommand.Freeze m ->
           volumes(
               "created",
@@ -148,18 +162,17 @@ record Actions(Metadata metadata) {
     };
   }
 
-  /** A volume is a file, which has a temporary name before it appears and while it is removed. */
+  /**
+   * A volume without a row is a file, which has a temporary name before it appears and while it is
+   * removed.
+   */
   private @Nullable String renameOfVolume(Command.Rename m) {
     if (m.name().startsWith(VolumeFiles.TEMPORARY_PREFIX)) {
       return volume(
           m.noReplace() ? "created" : "rolled back or replaced", m.newParent(), m.newName());
     }
-    if (m.newName().startsWith(VolumeFiles.TEMPORARY_PREFIX)
-        || m.newName().startsWith(KeptVolumeNames.PREFIX)) {
+    if (m.newName().startsWith(VolumeFiles.TEMPORARY_PREFIX)) {
       return volume("removed", m.parent(), m.name());
-    }
-    if (m.name().startsWith(KeptVolumeNames.PREFIX)) {
-      return volume("brought back", m.newParent(), m.newName());
     }
     String text = volume("renamed", m.parent(), m.name());
     return text == null
@@ -168,6 +181,34 @@ record Actions(Metadata metadata) {
             + " to "
             + (m.newParent() == m.parent() ? "" : path(m.newParent()) + "/")
             + m.newName();
+  }
+
+  private static @Nullable String describeChange(VolumeCommand command, VolumeRow result) {
+    String verb =
+        switch (command) {
+          case VolumeCommand.CreateVolume _, VolumeCommand.CloneVolume _ -> "created the volume";
+          case VolumeCommand.PublishDraft m ->
+              m.log() == 0 ? "created the volume" : "rolled back or replaced the volume";
+          case VolumeCommand.RollBackVolume _ -> "rolled back or replaced the volume";
+          case VolumeCommand.RenameVolume m when m.from() == VolumeRow.State.REMOVED ->
+              "brought back the volume";
+          case VolumeCommand.RenameVolume m -> "renamed the volume " + m.oldName() + " to";
+          case VolumeCommand.RemoveVolume m when m.disposal() != VolumeCommand.Disposal.DISCARD ->
+              "removed the volume";
+          case VolumeCommand.RemoveVolume _ when result.removal() != null ->
+              "freed the removed volume";
+          case VolumeCommand.ConfigureVolume m
+              when m.settings().sharedWriting() != m.expected().sharedWriting() ->
+              (m.settings().sharedWriting() ? "let several clients" : "let only one client")
+                  + " write the volume";
+          default -> null;
+        };
+    return verb == null ? null : verb + " " + result.name();
+  }
+
+  private @Nullable String ofVolume(String verb, long id) {
+    VolumeRow volume = metadata.read(t -> new VolumeTable(t).find(id));
+    return volume == null ? null : verb + " the volume " + volume.name();
   }
 
   private @Nullable String volumes(String verb, long directory, Stream<String> names) {

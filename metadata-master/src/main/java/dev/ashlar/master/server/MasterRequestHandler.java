@@ -511,7 +511,7 @@ final class MasterRequestHandler implements RpcHandler {
     }
     return outcome.thenCompose(reply -> {
       audit.logAction(r, "succeeded");
-      return audit.record(r).thenApply(_ -> reply);
+      return audit.record(r, reply).thenApply(_ -> reply);
     });
   }
 
@@ -579,7 +579,7 @@ final class MasterRequestHandler implements RpcHandler {
           audit.logAction(r, "succeeded");
           Message shown =
               Authorizer.restricted(r) == null ? message : RestrictedQueries.redact(message);
-          var _ = audit.record(r).thenRun(() -> r.reply(shown));
+          var _ = audit.record(r, message).thenRun(() -> r.reply(shown));
         });
   }
 

@@ -5,6 +5,7 @@ import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.query.ObjectQueries;
 import dev.ashlar.master.query.SpaceQueries;
 import dev.ashlar.master.query.TreeQueries;
+import dev.ashlar.master.query.VolumeQueries;
 import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.log.ContentLogCommand;
 import dev.ashlar.master.state.lookup.NamespaceQueries;
@@ -27,6 +28,7 @@ import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.message.StaleRequest;
 import dev.ashlar.protocol.message.TreeRequest;
+import dev.ashlar.protocol.message.VolumeRequest;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -78,6 +80,7 @@ record QueryDispatcher(IdentityService identities) {
         yield leader.archive().status();
       }
       case RecoveryRequest.GetProtection _ -> leader.backups().protection();
+      case VolumeRequest m -> node.metadata().read(t -> new VolumeQueries(t, null).answer(m));
       case TreeRequest tree -> node.metadata().read(t -> new TreeQueries(t, null).answer(tree));
       case ObjectRequest.Find m -> find(m, null, leader).found();
       case ObjectRequest.ResolveObject m -> find(m.find(), m.version(), leader);

@@ -3,6 +3,7 @@ package dev.ashlar.master.server;
 import dev.ashlar.master.alert.RepeatedActions;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.state.catalog.VolumeTable;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.ReplicaRow;
 import dev.ashlar.protocol.ErrorCode;
@@ -23,6 +24,7 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.Privilege;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.ReplicaState;
+import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -51,7 +53,7 @@ final class RequestAudit {
           default -> peer != null && isForAdmins(r);
         };
     if (peer != null && audited) {
-      String text = describe(r);
+      String text = describe(r, null);
       log.action(
           peer,
           r.peer(),
@@ -63,18 +65,18 @@ final class RequestAudit {
     return RoleTable.required(r.message()) == Privilege.ADMIN;
   }
 
-  private @Nullable String describe(RpcRequest r) {
+  private @Nullable String describe(RpcRequest r, @Nullable Message reply) {
     MasterNode node = nodes.get();
-    return node == null ? null : new Actions(node.metadata()).describe(r.message());
+    return node == null ? null : new Actions(node.metadata(), reply).describe(r.message());
   }
 
   /**
    * Adds an action to the history, if this master leads, and that of a user to the audit log.
    * Completes when that has ended.
    */
-  CompletableFuture<Boolean> record(RpcRequest r) {
+  CompletableFuture<Boolean> record(RpcRequest r, @Nullable Message reply) {
     MasterNode node = nodes.get();
-    String text = isFromMaster(r) ? null : describe(r);
+    String text = isFromMaster(r) ? null : describe(r, reply);
     if (text == null || node == null) {
       return CompletableFuture.completedFuture(false);
     }
@@ -87,9 +89,9 @@ final class RequestAudit {
     Command command = submit.command().unguarded();
     return submit.routine()
             && RoutineActions.trusts(r.identity())
-            && isRoutine(command, node.metadata())
+            && isRoutine(command, reply, node.metadata())
         ? addEvent(r, text, null, true)
-        : addEvent(r, text, new Actions(node.metadata()).summary(command), false);
+        : addEvent(r, text, new Actions(node.metadata(), reply).summary(command), false);
   }
 
   /**
@@ -115,7 +117,16 @@ final class RequestAudit {
         .record(isForAdmins(r) ? Event.Kind.ADMIN : Event.Kind.USER, actor, text, routine);
   }
 
-  private static boolean isRoutine(Command command, Metadata metadata) {
+  private static boolean isRoutine(Command command, @Nullable Message reply, Metadata metadata) {
+    if (RoutineActions.replacesVolume(command) && reply instanceof VolumeReply.Changed changed) {
+      return metadata.read(t ->
+          ReplicaRow.of(
+                      t,
+                      new ReplicaRow.Subject(
+                          new VolumeTable(t).directory(), changed.volume().name()))
+                  .role()
+              == ReplicaState.Role.COPY);
+    }
     if (command instanceof Command.Rename m
         && RoutineActions.replacesVolume(m)
         && !RoutineActions.covers(m)) {

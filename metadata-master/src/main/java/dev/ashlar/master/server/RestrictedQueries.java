@@ -5,6 +5,7 @@ import dev.ashlar.master.leader.content.RestrictedContent;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.query.SpaceQueries;
 import dev.ashlar.master.query.TreeQueries;
+import dev.ashlar.master.query.VolumeQueries;
 import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.AshlarException;
@@ -21,6 +22,7 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.TreeRequest;
+import dev.ashlar.protocol.message.VolumeRequest;
 import java.util.List;
 
 /** Routes the queries of a caller with a uid, path or volume through the permission checks. */
@@ -47,6 +49,7 @@ record RestrictedQueries(Metadata metadata, Caller caller) {
   MasterReply answer(MasterRequest query, Leader leader) throws AshlarException {
     RestrictedContent content = leader.contentFor(caller);
     return switch (query) {
+      case VolumeRequest m -> metadata.read(t -> new VolumeQueries(t, caller).answer(m));
       case TreeRequest m -> metadata.read(t -> new TreeQueries(t, caller).answer(m));
       case MasterRequest.StatFs m -> {
         SpaceQueries space = new SpaceQueries(metadata.reload(), leader.view());

@@ -3,6 +3,7 @@ package dev.ashlar.master.state;
 import dev.ashlar.master.state.access.CommandGuard;
 import dev.ashlar.master.state.attribute.Attributes;
 import dev.ashlar.master.state.bucket.ArchiveGuard;
+import dev.ashlar.master.state.catalog.VolumeFileGuard;
 import dev.ashlar.master.state.commit.FileCommits;
 import dev.ashlar.master.state.content.ExtentCommands;
 import dev.ashlar.master.state.content.Freezing;
@@ -21,6 +22,11 @@ import dev.ashlar.master.state.protection.ProtectionGuard;
 import dev.ashlar.master.state.protection.ReplicaGuard;
 import dev.ashlar.master.state.protection.StoreGuard;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.volume.AttachmentCommands;
+import dev.ashlar.master.state.volume.StoreCommands;
+import dev.ashlar.master.state.volume.VolumeCommands;
+import dev.ashlar.master.state.volume.VolumeMoves;
+import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -29,7 +35,9 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.StoreCommand;
 import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.VolumeCommand;
 import java.util.Objects;
 import java.util.function.Function;
 
@@ -51,6 +59,7 @@ final class ClientCommands {
       return new MasterReply.Done();
     }
     replicas.requireAllowed(command, footprint.changed());
+    new VolumeFileGuard(c).requireAllowed(command);
     DirectoryEntries names = new DirectoryEntries(c);
     Namespace namespace = new Namespace(c, names);
     WriterCommands writers = new WriterCommands(c, names);
@@ -81,7 +90,11 @@ final class ClientCommands {
           case ExtentCommand.UnlinkStoreFiles m -> namespace.unlinkStoreFiles(m);
           case ExtentCommand m -> new ExtentCommands(c).apply(client, m);
           case JournalCommand.OpenJournal m -> new JournalCommands(c).open(client, m);
-          case Command.Unlink m -> namespace.unlink(m);
+          case Command.Unlink m ->
+              new VolumeMoves(c, names).tryUnlink(m) ? new MasterReply.Done() : namespace.unlink(m);
+          case VolumeCommand m -> new VolumeCommands(c, names).apply(m);
+          case AttachmentCommand m -> new AttachmentCommands(c, names, client).apply(m);
+          case StoreCommand m -> new StoreCommands(c, names).apply(m);
           case Command.Guarded _ -> throw Preconditions.unguardable(command);
           case Command.Detach m -> namespace.detach(m);
           case Command.Rmdir m -> namespace.rmdir(m);

@@ -5,6 +5,8 @@ import dev.ashlar.master.state.commit.FileCommits;
 import dev.ashlar.master.state.content.Relocation;
 import dev.ashlar.master.state.content.StepwiseEdit;
 import dev.ashlar.master.state.extent.Staging;
+import dev.ashlar.master.state.file.DirectoryEntries;
+import dev.ashlar.master.state.lease.ChangeLog;
 import dev.ashlar.master.state.posix.ClientLeases;
 import dev.ashlar.master.state.snapshot.SnapshotCommands;
 import dev.ashlar.master.state.table.Changes;
@@ -12,6 +14,7 @@ import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.master.state.volume.VolumeMoves;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.Message;
@@ -67,6 +70,11 @@ final class ContinuationSteps {
       case Continuation.CloseLeases m -> Sessions.closeLeasesOf(c, m.client());
       case Continuation.DeleteRows m -> c.deleteAll(m.prefix());
       case Continuation.SweepSnapshot m -> new SnapshotCommands(c).sweep(m);
+      case Continuation.MoveSnapshots m -> {
+        DirectoryEntries names = new DirectoryEntries(c);
+        new VolumeMoves(c, names).moveSnapshots(m);
+        ChangeLog.record(c, c.owner().client(), ChangeLog.Event.NONE, names.takeChanges());
+      }
       case Continuation.SweepPin m -> new BackupCommands(c).sweep(m);
     }
     return null;

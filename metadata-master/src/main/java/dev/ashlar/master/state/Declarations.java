@@ -5,6 +5,7 @@ import static dev.ashlar.master.state.Footprint.NONE;
 import dev.ashlar.master.state.Footprint.JournalWait;
 import dev.ashlar.master.state.posix.CommandTargets;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
+import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
@@ -15,7 +16,9 @@ import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply.ChangeKind;
 import dev.ashlar.protocol.message.SiteJob;
+import dev.ashlar.protocol.message.StoreCommand;
 import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.VolumeCommand;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -256,6 +259,56 @@ public final class Declarations {
       case ObjectCommand.SetLegalHold m ->
           NONE.recalling(targets -> targets.inode(m.inode())).unlimitedOnly();
 
+      // Volumes. Their rows say which files a command changes.
+      case VolumeCommand.CreateVolume _,
+          VolumeCommand.CloneVolume _,
+          VolumeCommand.CreateDraft _,
+          VolumeCommand.AddCopiedFile _ ->
+          ofVolumes(NONE.needingSpace(true).awaiting(MAY_DELETE), (VolumeCommand) command);
+      case VolumeCommand.RollBackVolume m ->
+          ofVolumes(
+              NONE.awaiting(
+                  m.keep() == null ? MAY_DELETE : new JournalWait.Files(List.of(m.log()))),
+              m);
+      case VolumeCommand.PublishDraft _, VolumeCommand.RemoveVolume _ ->
+          ofVolumes(NONE.awaiting(MAY_DELETE), (VolumeCommand) command);
+      case VolumeCommand.SaveTransfer _,
+          VolumeCommand.RenameVolume _,
+          VolumeCommand.ConfigureVolume _,
+          VolumeCommand.NoteSharing _ ->
+          ofVolumes(NONE, (VolumeCommand) command);
+      case AttachmentCommand.Attach m -> NONE.permittedBy(guard -> guard.attach(m));
+      case AttachmentCommand.LeaseVolume m ->
+          NONE.awaiting(new JournalWait.Files(List.of(m.log())))
+              .permittedBy(guard -> guard.volumes().requireWrite(m.volume()));
+      case AttachmentCommand.FenceVolume m when m.permit() instanceof Command.Unlink permit ->
+          footprint(permit).unlimitedOnly();
+      case AttachmentCommand.FenceVolume m ->
+          NONE.permittedBy(guard -> guard.volumes().requireWrite(m.volume()));
+      case AttachmentCommand.Unfence m ->
+          NONE.permittedBy(guard -> guard.volumes().requireWrite(m.volume()));
+      // Each acts only on the sender's own attachments or volumes.
+      case AttachmentCommand.UpdateAttachment _,
+          AttachmentCommand.RecallMappings _,
+          AttachmentCommand.RequestGrants _ ->
+          NONE.unchecked();
+      case StoreCommand.FreezeLog m ->
+          NONE.awaiting(new JournalWait.Files(List.of(m.log()))).needingSpace(true).unlimitedOnly();
+      case StoreCommand.CreateStore _,
+          StoreCommand.AddLane _,
+          StoreCommand.PutGrants _,
+          StoreCommand.AdoptStore _,
+          StoreCommand.AdoptVolume _ ->
+          NONE.needingSpace(true).unlimitedOnly();
+      case StoreCommand.LeaseStoreFile _,
+          StoreCommand.RemoveStoreFile _,
+          StoreCommand.RemoveStore _,
+          StoreCommand.AnnounceBase _,
+          StoreCommand.ConfirmBase _,
+          StoreCommand.SetPressure _,
+          StoreCommand.DropSuspendedRows _ ->
+          NONE.unlimitedOnly();
+
       // Whole trees.
       case TreeCommand.CreateSnapshot m ->
           tree(m.directory(), m.recall())
@@ -320,6 +373,10 @@ public final class Declarations {
 
   private static Footprint newEntry(long parent) {
     return NONE.changing(parent).recalling(targets -> targets.directory(parent)).needingSpace(true);
+  }
+
+  private static Declaration ofVolumes(Footprint footprint, VolumeCommand command) {
+    return footprint.rewrittenBy(guard -> guard.volumes().permit(command));
   }
 
   private static Footprint newFile(long parent, String name) {

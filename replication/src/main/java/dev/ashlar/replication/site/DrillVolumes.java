@@ -31,7 +31,7 @@ final class DrillVolumes {
     return identity == null
         ? Optional.empty()
         : volumes
-            .origin(identity)
+            .origin(volume, identity)
             .filter(origin -> volume.volume().equals(prefix(job) + origin.volume()))
             .filter(origin -> SnapshotNames.isGenerated(origin.snapshot()))
             .map(_ -> identity);

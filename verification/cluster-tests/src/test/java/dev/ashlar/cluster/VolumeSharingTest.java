@@ -13,7 +13,7 @@ import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.catalog.VolumeRef;
-import dev.ashlar.volume.lease.Claim;
+import dev.ashlar.volume.previous.Claim;
 import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.io.IOException;
 import java.io.InputStream;

@@ -9,6 +9,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.Client;
 import dev.ashlar.volume.hosting.VolumeConnection;
 import dev.ashlar.volume.hosting.VolumeHost;
 import dev.ashlar.volume.lifecycle.VolumeService;
@@ -91,6 +92,7 @@ final class VolumeWorkload {
           if (!volumes.names().contains(NAME)) {
             volumes.create(NAME, (long) BLOCKS * BLOCK_BYTES, "");
           }
+          volumes.settings().setSharedWriting(NAME, true);
           created = true;
         }
       } catch (AshlarException e) {
@@ -100,15 +102,15 @@ final class VolumeWorkload {
       }
     }
 
-    private void serve(Client client) throws AshlarException {
+    private void serve(Guest guest) throws AshlarException {
       try (VolumeConnection connection =
-          host.connectMapping(NAME, /* shared= */ true, 0, "client")) {
-        client.run(new Connection(this, connection));
+          host.connect(NAME, /* readOnly= */ false, new Client(world.process().name(), "client"))) {
+        guest.run(new Connection(this, connection));
       }
     }
   }
 
-  private interface Client {
+  private interface Guest {
     void run(Connection connection) throws AshlarException;
   }
 

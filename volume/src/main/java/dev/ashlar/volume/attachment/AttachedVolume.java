@@ -45,11 +45,6 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
     return writing != null && writing.log.isFenced();
   }
 
-  /** Whether only the background cleaner has taken the lease since this writer held it. */
-  public boolean wasOnlyCleaned() {
-    return writing != null && writing.log.wasOnlyCleaned();
-  }
-
   /** After a loss, how a read-only volume differs from its last acknowledged state. */
   public Optional<Damage> damage() {
     return volume.damage();
@@ -123,10 +118,6 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
 
   public void releaseMemory() throws AshlarException {
     volume.releaseMemory();
-  }
-
-  public void skipLogTo(long offset) throws AshlarException {
-    change(() -> volume.skipLogTo(offset));
   }
 
   private void noteRequest(ByteBuffer bytes) {

@@ -8,9 +8,9 @@ import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
-import dev.ashlar.volume.lease.LeaseAcquirer;
+import dev.ashlar.volume.lease.GatewayEndpoint;
+import dev.ashlar.volume.lease.Holder;
 import dev.ashlar.volume.lease.LeasedLog;
-import dev.ashlar.volume.lease.WriterRole;
 import java.time.Duration;
 import java.util.function.LongSupplier;
 
@@ -22,7 +22,7 @@ import java.util.function.LongSupplier;
  * @param leases acquires the logs
  * @param ioTimeout how long I/O waits for unavailable servers before it fails
  */
-public record Attacher(LeaseAcquirer leases, Duration ioTimeout) {
+public record Attacher(Leases leases, Duration ioTimeout) {
   @FunctionalInterface
   private interface Opener {
     Volume open(VolumeConfig config) throws AshlarException;
@@ -32,13 +32,13 @@ public record Attacher(LeaseAcquirer leases, Duration ioTimeout) {
     return leases.catalog();
   }
 
-  public WriterRole writer() {
-    return leases.writer();
+  public Holder holder() {
+    return leases.holder();
   }
 
-  /** The same attacher for another role of this process. */
-  public Attacher as(WriterRole other) {
-    return new Attacher(new LeaseAcquirer(catalog(), other), ioTimeout);
+  /** The same attacher for a gateway that has bound a socket. */
+  public Attacher listeningAt(GatewayEndpoint endpoint) {
+    return new Attacher(new Leases(new Holder(catalog(), holder().process(), endpoint)), ioTimeout);
   }
 
   public Retry retry() {
@@ -51,7 +51,14 @@ public record Attacher(LeaseAcquirer leases, Duration ioTimeout) {
 
   public AttachedVolume attach(VolumeRef name, LeasedLog log, LongSupplier memoryBytes)
       throws AshlarException {
-    return start(name, log, memoryBytes, config -> Volume.open(log, config));
+    return start(
+        name,
+        log,
+        memoryBytes,
+        config -> {
+          log.formatIfEmpty();
+          return Volume.open(log, config);
+        });
   }
 
   /** Formats an empty log as a volume of the largest size. The caller then sets the real size. */
@@ -74,7 +81,7 @@ public record Attacher(LeaseAcquirer leases, Duration ioTimeout) {
       Volume volume =
           opener.open(
               VolumeConfig.standard(catalog.world, reserveBytes, memoryBytes, batchFull::raise));
-      CleanerReport report = new CleanerReport(catalog, writer().process(), name);
+      CleanerReport report = new CleanerReport(catalog, holder().process(), name);
       Maintenance maintenance =
           new Maintenance(catalog, name, policy, log, volume, batchFull, report);
       maintenance.start();

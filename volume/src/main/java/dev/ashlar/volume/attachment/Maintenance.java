@@ -8,8 +8,10 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.message.VolumeUse;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.ChangeFeed;
+import dev.ashlar.volume.catalog.LogStatus;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.DefragmentationPass;
 import dev.ashlar.volume.engine.FreeSpace;
@@ -159,11 +161,7 @@ final class Maintenance {
 
   private boolean write() throws AshlarException {
     if (world.nanoTime() - lastFlushNs >= INTERVAL_NS) {
-      if (isResting()) {
-        log.keepLease(); // the next request checks the token
-      } else {
-        log.checkLease();
-      }
+      log.checkLease();
       volume.flush();
       lastFlushNs = world.nanoTime();
     }
@@ -182,7 +180,7 @@ final class Maintenance {
     if (mayDefragment()) {
       boolean starts = pass.startIfDue(log.size(), volume.size());
       if (starts) {
-        new SharedLog(catalog, log.inode()).findClones(name, log.size());
+        new SharedLog(catalog, log.inode()).findClones(status(), log.size());
       }
       if (starts || (isResting() && pass.isRunning() && catalog.defragmentation.isAvailable())) {
         refreshAll(false);
@@ -255,7 +253,7 @@ final class Maintenance {
       return;
     }
     try {
-      log.checkToken();
+
       refreshAll(true);
     } catch (AshlarException | RuntimeException e) {
       changes.markChanged();
@@ -275,31 +273,40 @@ final class Maintenance {
   }
 
   /** Takes the base that the store's job has announced. */
-  private void followStore() throws AshlarException {
+  private void followStore(LogStatus status) throws AshlarException {
     Layering layering = volume.layering();
-    BaseNotice notice =
-        catalog.hasStores() ? BaseNotice.read(catalog.fs, log.inode()).orElse(null) : null;
-    BaseNotice.Pressure pressure = notice == null ? BaseNotice.Pressure.NONE : notice.pressure();
-    if (pressure == BaseNotice.Pressure.NONE) {
+    VolumeUse.Pressure pressure = status.pressure();
+    if (pressure == VolumeUse.Pressure.NONE) {
       storeProgress.renew();
-    } else if (!storeProgress.renewIfAdvanced(catalog.volumeDirectory().progress(name.volume()))
+    } else if (!storeProgress.renewIfAdvanced(Long.toString(status.storeVersion()))
         && storeProgress.expired()) {
-      pressure = BaseNotice.Pressure.NONE; // the job has stopped, and cannot take it back
+      pressure = VolumeUse.Pressure.NONE; // the job has stopped, and cannot take it back
     }
-    throttle.setActive(pressure == BaseNotice.Pressure.OVERLOADED);
-    if (pressure != BaseNotice.Pressure.NONE) {
+    throttle.setActive(pressure == VolumeUse.Pressure.OVERLOADED);
+    if (pressure != VolumeUse.Pressure.NONE) {
       layering.expectSpace();
     }
     layering.image().maintain();
+
+    BaseNotice notice = status.notice().orElse(null);
     if (notice != null && notice.appliesTo(layering.base(), log.size())) {
       lastWorkNs = world.nanoTime();
       // A recovery of the masters may lack the new base, and still apply a journal that is older.
       log.endChunk();
-      // A notice that was copied with the log may name an epoch that is gone.
-      if (Calls.attempt(() -> layering.rebase(notice.base()), ErrorCode.VERSION_GONE)) {
-        log.endChunk();
-      }
+      layering.rebase(notice.base());
+      log.endChunk();
     }
+  }
+
+  /** Fails if another process has taken the lease. */
+  private LogStatus status() throws AshlarException {
+    LogStatus status =
+        Calls.orNull(() -> LogStatus.read(catalog, name, log.inode()), ErrorCode.NOT_FOUND);
+    log.confirmLease(status == null ? 0 : status.leaseEpoch());
+    if (status == null) {
+      throw Catalog.replaced(name);
+    }
+    return status;
   }
 
   /** Delays a write while the volume's store cannot keep up. */
@@ -309,16 +316,17 @@ final class Maintenance {
 
   /** Picks up the free space, and the snapshots and resize requests that other processes made. */
   private void refresh(boolean confirmClones) throws AshlarException {
-    SharedLog.Bounds shared = new SharedLog(catalog, log.inode()).bounds(name, confirmClones);
+    LogStatus status = status();
+    SharedLog.Bounds shared = new SharedLog(catalog, log.inode()).bounds(status, confirmClones);
     shared.applyTo(volume);
     bounds = shared;
-    followStore();
-    // The policy may change while the volume is attached. Unlike a stat, this folds no journal.
-    policy = catalog.attribute(log.inode(), "ashlar.policy").map(Policy::parse).orElse(policy);
+    followStore(status);
+
+    policy = Policy.parse(status.policy());
     FreeSpace space = catalog.gauge.measure(policy);
     volume.setFreeSpace(space);
     freeBytes = differs(space) ? space.freeBytes() : freeBytes;
-    long requested = catalog.requestedSize(log.inode());
+    long requested = status.requestedBytes();
     if (requested > volume.size()) {
       volume.resize(requested);
       LOG.info("Volume {} grew to {} bytes", name, requested);

@@ -7,7 +7,9 @@ import dev.ashlar.client.transfer.SideRoles;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.errors.Calls;
@@ -15,55 +17,43 @@ import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommandChannel;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.LogState;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Precondition;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.VolumeCommand;
+import dev.ashlar.protocol.message.VolumeLabel;
+import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.protocol.message.VolumeRequest;
+import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.protocol.message.VolumeSnapshotRow;
 import dev.ashlar.volume.engine.DefragmentationBudget;
-import dev.ashlar.volume.files.AbsorptionWait;
-import dev.ashlar.volume.files.Bases;
-import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.PinnedLog;
-import dev.ashlar.volume.files.StoreLinks;
+import dev.ashlar.volume.files.StoreAccess;
 import dev.ashlar.volume.files.VolumeDirectory;
-import java.nio.charset.StandardCharsets;
+import dev.ashlar.volume.migration.OldAttributes;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Finds the log files of volumes and snapshots by name, and manages their extended attributes. */
+/** Finds volumes and snapshots by name, and reads their rows. Thread-safe. */
 public final class Catalog {
+  /** The name of the cluster's job that maintains the volumes. */
+  public static final String JOB = "volume-cleaner";
+
   static final String DIRECTORY = VolumeFiles.DIRECTORY;
-  public static final int FILE_MODE = 0600;
 
-  /** A random token and a description of the latest writer. */
-  public static final String WRITER = VolumeFiles.WRITER_ATTRIBUTE;
+  /** Begins the names of the snapshots that keep the state before a rollback. */
+  public static final String SAFETY_PREFIX = "before-rollback-";
 
-  /** Set by a gateway that waits for its turn to write. */
-  public static final String WANTED = "system.volume.wanted";
-
-  /** The name of the snapshot that a clone was made from. */
-  public static final String ORIGIN = "system.volume.origin";
-
-  /** The identity of a received snapshot; see {@code VolumeReplica}. */
-  public static final String GUID = "system.volume.guid";
-
-  /** When a snapshot was received, in nanoseconds of the cluster's time. */
-  public static final String RECEIVED_AT = "system.volume.received-at";
-
-  /** The size that the volume was last asked to grow to. It also alerts the other gateways. */
-  public static final String GROW_TO = "system.volume.grow-to";
-
-  /** The length of the log of a clone's origin. */
-  public static final String ORIGIN_BYTES = "system.volume.origin-bytes";
-
-  /** The program that manages a volume, such as one storage of Proxmox. */
-  public static final String MANAGER = "system.volume.manager";
-
-  /** The former name of a volume whose snapshots have not all followed it; see {@code Renamer}. */
-  public static final String RENAMED_FROM = "system.volume.renamed-from";
-
+  private static final Duration CONVERSION_PATIENCE = Duration.ofSeconds(30);
   private static final Duration OPEN_PATIENCE = Duration.ofSeconds(30);
 
   public final AshlarFileSystem fs;
@@ -72,7 +62,6 @@ public final class Catalog {
   public final RedundancyGauge redundancy;
   public final DefragmentationBudget defragmentation;
   public final ChangeFeed changes;
-  private volatile boolean storesConfirmed;
 
   public Catalog(AshlarFileSystem fs, World world) {
     this.fs = fs;
@@ -90,11 +79,6 @@ public final class Catalog {
 
   public Optional<Attr> find(VolumeRef name) throws AshlarException {
     return resolve(DIRECTORY + "/" + name);
-  }
-
-  /** Like {@link #find}, but does not follow a symbolic link. */
-  public Optional<Attr> entry(VolumeRef name) throws AshlarException {
-    return ifPresent(() -> fs.lookup(directory(), name.toString()));
   }
 
   /** Like {@link #find}, but a snapshot may also be one of a directory above the logs. */
@@ -210,21 +194,233 @@ public final class Catalog {
     return resolve(DIRECTORY);
   }
 
-  public List<MasterReply.Entry> snapshots(VolumeRef name) throws AshlarException {
-    return entries(name + "@").stream()
-        .filter(entry -> !VolumeFiles.isReserved(entry.name()))
+  public <T extends MasterReply> T submit(Command command, Class<T> reply) throws AshlarException {
+    return fs.internal().commandChannel().submit(command, reply);
+  }
+
+  /** Returns the row that a command has left. */
+  public VolumeRow change(VolumeCommand command) throws AshlarException {
+    return submit(command, VolumeReply.Changed.class).volume();
+  }
+
+  /** Takes snapshots of logs at one moment, and returns their files in the same order. */
+  public List<Attr> freeze(List<ExtentCommand.Freeze.File> snapshots) throws AshlarException {
+    CommandChannel channel = fs.internal().commandChannel();
+    return submit(
+            new ExtentCommand.Freeze(directory(), channel.uid(), channel.gid(), snapshots),
+            MasterReply.Entries.class)
+        .entries()
+        .stream()
+        .map(MasterReply.Entry::attr)
         .toList();
   }
 
-  /** The masters know the files of stores only in the directory itself, and not behind a link. */
-  public boolean hasStores() throws AshlarException {
-    if (!storesConfirmed) {
-      storesConfirmed =
-          ifPresent(() -> fs.resolve(DIRECTORY, false).attr())
-              .filter(Attr::isDirectory)
-              .isPresent();
+  public <T extends MasterReply> T query(VolumeRequest request, Class<T> reply)
+      throws AshlarException {
+    return fs.internal().commandChannel().query(request, reply);
+  }
+
+  /** Whether the masters keep rows. */
+  public boolean hasRows() throws AshlarException {
+    return fs.featureLevel() >= FeatureLevel.VOLUME_ROWS;
+  }
+
+  /**
+   * The volume with an id, or with a file as its log or snapshot. A file has no row before its
+   * conversion, or in a snapshot or a copy of the directory.
+   */
+  public Optional<VolumeReply.Volume> row(long id) throws AshlarException {
+    return SnapshotIds.isFrozen(id) || !hasRows()
+        ? Optional.empty()
+        : query(new VolumeRequest.GetVolume(id), VolumeReply.Page.class).volumes().stream()
+            .findFirst();
+  }
+
+  /** Like {@link #row}, but waits for the job if that is about to convert the file. */
+  public Optional<VolumeReply.Volume> awaitRow(long file) throws AshlarException {
+    Optional<VolumeReply.Volume> row = row(file);
+    if (row.isEmpty()
+        && !SnapshotIds.isFrozen(file)
+        && hasRows()
+        && isJobRunning()
+        && !Calls.orElse(this::isCopy, false, ErrorCode.PERMISSION)) {
+      Deadline deadline = new Deadline(world, CONVERSION_PATIENCE);
+      while (row.isEmpty()
+          && Calls.unlessMissing(file, () -> fs.listxattrs(file))
+          && deadline.pause()) {
+        row = row(file);
+      }
     }
-    return storesConfirmed;
+    return row;
+  }
+
+  /** The row of the volume that has a file, which a command has found under a name. */
+  public VolumeReply.Volume requireRow(VolumeRef name, long file) throws AshlarException {
+    Optional<VolumeReply.Volume> row = awaitRow(file);
+    if (row.isPresent()) {
+      return row.get();
+    }
+    var _ = requireSame(name, file);
+    roles(name).requireNoCopy();
+    throw hasRows()
+        ? new AshlarException(
+            ErrorCode.CONFLICT,
+            name.title()
+                + " has yet to be converted by the job "
+                + JOB
+                + ", or its file is no volume; see 'ashlar health'")
+        : needsUpgrade("This command");
+  }
+
+  /**
+   * @param subject begins the message
+   */
+  public static AshlarException needsUpgrade(String subject) {
+    return new AshlarException(
+        ErrorCode.UNSUPPORTED_VERSION,
+        subject
+            + " needs the feature level of this release: run 'ashlar upgrade' once all hosts have it");
+  }
+
+  /** The rows of all stores. */
+  public List<VolumeReply.Store> stores() throws AshlarException {
+    List<VolumeReply.Store> all = new ArrayList<>();
+    for (boolean more = hasRows(); more; ) {
+      VolumeReply.Stores page =
+          query(
+              new VolumeRequest.ListStores(
+                  all.isEmpty() ? 0 : all.getLast().row().id(), VolumeRequest.PAGE),
+              VolumeReply.Stores.class);
+      all.addAll(page.stores());
+      more = page.more();
+    }
+    return all;
+  }
+
+  /** Fails with NOT_FOUND if the store has been removed. */
+  public VolumeReply.Store store(long id) throws AshlarException {
+    return query(new VolumeRequest.ListStores(id - 1, 1), VolumeReply.Stores.class)
+        .stores()
+        .stream()
+        .filter(store -> store.row().id() == id)
+        .findAny()
+        .orElseThrow(() -> new AshlarException(ErrorCode.NOT_FOUND, "The store has been removed"));
+  }
+
+  /** Submits a command that has no result. */
+  public void run(Command command) throws AshlarException {
+    var _ = submit(command, MasterReply.Done.class);
+  }
+
+  /** The rows of all volumes that these credentials cover, in all states. */
+  public VolumeReply.Page rows() throws AshlarException {
+    List<VolumeReply.Volume> all = new ArrayList<>();
+    VolumeReply.Page page = new VolumeReply.Page(all, 0, null);
+    for (boolean more = hasRows(); more; more = page.next() != 0) {
+      page = query(new VolumeRequest.ListVolumes(page.next()), VolumeReply.Page.class);
+      all.addAll(page.volumes());
+    }
+    return new VolumeReply.Page(all, 0, page.directory());
+  }
+
+  /**
+   * What a volume's row has, or would have. Without a row, only its settings and its origin count.
+   */
+  public VolumeRow describe(VolumeRef name, long log) throws AshlarException {
+    Optional<VolumeReply.Volume> row = row(log);
+    if (row.isPresent()) {
+      return row.get().row();
+    }
+    OldAttributes old = new OldAttributes(fs, log);
+    return volumeDirectory().label(log).map(VolumeLabel::volume).orElse(null)
+            instanceof VolumeRow labelled
+        ? labelled
+        : VolumeRow.of(
+            0,
+            name.volume(),
+            VolumeRow.State.LIVE,
+            log,
+            LogState.blank(0),
+            old.settings(),
+            old.origin());
+  }
+
+  /** The snapshots of a volume, oldest first; none if it does not exist. */
+  public List<VolumeReply.Snapshot> snapshots(VolumeRef name) throws AshlarException {
+    Attr log = name.isSnapshot() ? null : find(name).orElse(null);
+    VolumeReply.Volume volume = log == null ? null : row(log.inode()).orElse(null);
+    if (volume != null) {
+      return snapshotsOf(volume.row().id());
+    }
+    List<VolumeReply.Snapshot> all = new ArrayList<>();
+    for (MasterReply.Entry entry : entries(name + "@")) {
+      String snapshot = entry.name().substring(name.toString().length() + 1);
+      if (SnapshotNames.isValid(snapshot) && !snapshot.equals(ReceiveMarker.NAME)) {
+        Calls.unlessMissing(
+            entry.attr().inode(), () -> all.add(describeSnapshot(snapshot, entry.attr())));
+      }
+    }
+    all.sort(Comparator.comparingLong(snapshot -> snapshot.file().inode()));
+    return all;
+  }
+
+  /** The snapshots of the volume with an id, oldest first. */
+  public List<VolumeReply.Snapshot> snapshotsOf(long volume) throws AshlarException {
+    List<VolumeReply.Snapshot> all = new ArrayList<>();
+    for (boolean more = true; more; ) {
+      VolumeReply.Snapshots page =
+          query(
+              new VolumeRequest.ListVolumeSnapshots(
+                  volume, all.isEmpty() ? 0 : all.getLast().row().id()),
+              VolumeReply.Snapshots.class);
+      all.addAll(page.snapshots());
+      more = page.more();
+    }
+    return all;
+  }
+
+  /**
+   * What a snapshot's row has, or would have. Without a label, only its name and its receipt count.
+   */
+  public VolumeReply.Snapshot describeSnapshot(String name, Attr file) throws AshlarException {
+    VolumeLabel label = volumeDirectory().label(file.inode()).orElse(null);
+    OldAttributes old = new OldAttributes(fs, file.inode());
+    VolumeSnapshotRow row =
+        label != null && label.snapshot() instanceof VolumeSnapshotRow labelled
+            ? labelled
+            : new VolumeSnapshotRow(
+                file.inode(),
+                0,
+                name,
+                LogState.blank(0),
+                name.startsWith(SAFETY_PREFIX) && old.isSafetySnapshot(),
+                old.receipt(file));
+    return new VolumeReply.Snapshot(row, file);
+  }
+
+  /** The attachments of a volume's id, or of the inode of a snapshot. */
+  public List<VolumeReply.Attachment> attachments(long subject) throws AshlarException {
+    return hasRows()
+        ? query(new VolumeRequest.ListAttachments(subject), VolumeReply.Attachments.class)
+            .attachments()
+        : List.of();
+  }
+
+  /** What the attachments of a log refer to; see {@link AttachmentRow#subject}. */
+  public long subjectOf(long log) throws AshlarException {
+    return row(log)
+        .map(VolumeReply.Volume::row)
+        .filter(volume -> volume.log() == log)
+        .map(VolumeRow::id)
+        .orElse(log);
+  }
+
+  /** Whether the job runs. Limited credentials cannot tell, and assume so. */
+  public boolean isJobRunning() throws AshlarException {
+    return Calls.orElse(
+        () -> fs.admin().jobs().stream().anyMatch(job -> job.name().equals(JOB)),
+        true,
+        ErrorCode.PERMISSION);
   }
 
   /** Whether a replication or a restore decides alone what the files of the directory hold. */
@@ -246,29 +442,24 @@ public final class Catalog {
     return new VolumeDirectory(fs, world, fs.resolve(DIRECTORY).attr().inode());
   }
 
-  /** The directory that has a log and its store, which may be in the snapshot of a directory. */
-  public VolumeDirectory directoryWith(VolumeRef name) throws AshlarException {
-    if (name.isSnapshot() && find(name).isEmpty()) {
-      for (String directory : frozenDirectories(name)) {
-        if (findIn(directory, name).isPresent()) {
-          return new VolumeDirectory(fs, world, fs.resolve(directory).attr().inode());
-        }
+  /**
+   * The way from a log to its store, which lies in the same snapshot of a directory if the log
+   * does.
+   */
+  public StoreAccess access(VolumeRef name, long log) throws AshlarException {
+    long directory = SnapshotIds.of(SnapshotIds.slot(log), volumeDirectory().inode());
+    for (String path : SnapshotIds.isFrozen(log) ? frozenDirectories(name) : List.<String>of()) {
+      if (findIn(path, name).filter(file -> file.inode() == log).isPresent()) {
+        directory = fs.resolve(path).attr().inode();
       }
     }
-    return volumeDirectory();
-  }
-
-  public StoreLinks storeLinks(VolumeRef name) throws AshlarException {
-    return new StoreLinks(volumeDirectory(), name.volume());
-  }
-
-  public Bases bases(VolumeRef name) {
-    return new Bases(() -> directoryWith(name), name.volume(), false);
+    return new StoreAccess(
+        new VolumeDirectory(fs, world, directory), VolumeFiles.volumeOf(name.volume()), log);
   }
 
   /** Pins the present version of a log. */
   public PinnedLog pin(VolumeRef name, long inode) throws AshlarException {
-    return new PinnedLog(fs, world, inode, bases(name));
+    return PinnedLog.open(access(name, inode));
   }
 
   /**
@@ -310,60 +501,9 @@ public final class Catalog {
         && fs.getattr(pinned.inode()).version() != pinned.version();
   }
 
-  /**
-   * Waits briefly for a snapshot to be absorbed. Call it without the lease of its volume, which the
-   * job may need for that.
-   */
-  public void awaitAbsorbed(VolumeRef snapshot) throws AshlarException {
-    long inode = get(snapshot).inode();
-    if (hasStores()
-        && !SnapshotIds.isFrozen(inode)
-        && find(snapshot.withoutSnapshot()).isPresent()) {
-      var _ =
-          new AbsorptionWait(volumeDirectory(), snapshot.volume())
-              .until(() -> LogHead.isStub(fs.getattr(inode).size()));
-    }
-  }
-
   /** The length of a log in the newest snapshot of a directory above it. */
   public long frozenLogBytes(long inode) throws AshlarException {
     return fs.snapshots().newestFrozen(inode).map(Attr::size).orElse(0L);
-  }
-
-  /** Describes the process that holds the lease of a log, unless it is the background cleaner. */
-  public Optional<String> writer(long inode) throws AshlarException {
-    Optional<String> host = fs.leaseHolder(inode);
-    if (host.isEmpty()) {
-      return host;
-    }
-    Optional<WriterToken> token = attribute(inode, WRITER).map(WriterToken::parse);
-    return token.filter(WriterToken::isCleaner).isPresent()
-        ? Optional.empty()
-        : Optional.of(token.map(WriterToken::process).orElse("a client") + " on " + host.get());
-  }
-
-  /** The token of the latest writer of a log; an empty one if there was none. */
-  public WriterToken writerToken(long inode) throws AshlarException {
-    return WriterToken.parse(attribute(inode, WRITER).orElse(""));
-  }
-
-  /** Ends the lease of a log. Returns false if the log no longer has the holder's token. */
-  public boolean tryBreakLease(long inode, WriterToken holder) throws AshlarException {
-    byte[] expected = holder.toString().getBytes(StandardCharsets.UTF_8);
-    return Calls.attempt(
-        () -> fs.internal().breakLease(inode, WRITER, expected), ErrorCode.CONFLICT);
-  }
-
-  public long requestedSize(long inode) throws AshlarException {
-    return attribute(inode, GROW_TO).map(Long::parseLong).orElse(0L);
-  }
-
-  public String newToken() {
-    return Long.toHexString(world.secure().nextLong());
-  }
-
-  public String temporaryName(VolumeRef name) {
-    return VolumeFiles.temporaryPrefix(name.volume()) + newToken();
   }
 
   /** A guard that holds while a name refers to an inode, or is free for inode 0. */
@@ -371,68 +511,28 @@ public final class Catalog {
     return fs.guard().named(directory(), name.toString(), inode);
   }
 
-  /** Removes a listed entry if it is still there. Fails if an outer guard no longer holds. */
-  public void unlinkIfPresent(MasterReply.Entry listed) throws AshlarException {
-    ifStillListed(listed, () -> fs.unlink(directory(), listed.name()));
-  }
-
-  /**
-   * Runs a change of a listed entry, unless it has gone or its name now belongs to another file.
-   */
-  public void ifStillListed(MasterReply.Entry listed, Calls.Action<AshlarException> change)
-      throws AshlarException {
-    try {
-      fs.guard().named(directory(), listed.name(), listed.attr().inode()).run(change::run);
-    } catch (AshlarException e) {
-      boolean raced = e.code() == ErrorCode.NOT_FOUND || e.reason() == ErrorReason.TARGET_CHANGED;
-      if (!raced
-          || ifPresent(() -> fs.lookup(directory(), listed.name()))
-              .filter(file -> file.inode() == listed.attr().inode())
-              .isPresent()) {
-        throw e;
-      }
-    }
-  }
-
   /** Fails unless a name still refers to the log that a command began with. */
   public Attr requireSame(VolumeRef name, long inode) throws AshlarException {
+    for (String directory :
+        SnapshotIds.isFrozen(inode) ? frozenDirectories(name) : List.<String>of()) {
+      if (findIn(directory, name).orElse(null) instanceof Attr frozen && frozen.inode() == inode) {
+        return frozen;
+      }
+    }
     Attr present = get(name);
     if (present.inode() != inode) {
-      throw new AshlarException(
-          ErrorCode.CONFLICT,
-          new Precondition.Named(0, name.toString(), inode).failure(),
-          ErrorReason.TARGET_CHANGED,
-          "");
+      throw replaced(name);
     }
     return present;
   }
 
-  public Optional<String> attribute(long inode, String name) throws AshlarException {
-    return ifPresent(() -> new String(fs.getxattr(inode, name), StandardCharsets.UTF_8));
-  }
-
-  public void setAttribute(long inode, String name, String value) throws AshlarException {
-    fs.setxattr(inode, name, value.getBytes(StandardCharsets.UTF_8), false, false);
-  }
-
-  /** Copies those of some attributes that a log has to another log. */
-  public void copyAttributes(long from, long to, List<String> names) throws AshlarException {
-    for (String name : names) {
-      Optional<String> value = attribute(from, name);
-      if (value.isPresent()) {
-        setAttribute(to, name, value.get());
-      }
-    }
-  }
-
-  public void removeAttribute(long inode, String name) throws AshlarException {
-    try {
-      fs.removexattr(inode, name);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NO_ATTRIBUTE && !e.isMissing(inode)) {
-        throw e;
-      }
-    }
+  /** The error of a command whose volume or snapshot has been removed or replaced. */
+  public static AshlarException replaced(VolumeRef name) {
+    return new AshlarException(
+        ErrorCode.CONFLICT,
+        new Precondition.Named(0, name.toString(), 1).failure(),
+        ErrorReason.TARGET_CHANGED,
+        "");
   }
 
   private static <T> Optional<T> ifPresent(Calls.Call<T, AshlarException> call)

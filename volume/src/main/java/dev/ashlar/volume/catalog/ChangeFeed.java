@@ -30,7 +30,7 @@ public final class ChangeFeed {
   private static final long OVERDUE_NS = POLL.plusSeconds(2).toNanos();
   private static final long RETRY_NS = Duration.ofSeconds(1).toNanos();
 
-  /** Batches changes. Masters before 0.7.0 also report each commit of a volume. */
+  /** Batches changes. */
   private static final long BATCH_NS = Duration.ofMillis(250).toNanos();
 
   /** Some changes cause no event, such as a snapshot of a directory above the volumes. */
@@ -59,19 +59,28 @@ public final class ChangeFeed {
 
   /** The subscription costs nothing before its first {@link Subscription#takeChange}. */
   public Subscription subscribe(Predicate<FileChange> relevant) {
-    return new Subscription(relevant);
+    return subscribe(relevant, () -> {});
+  }
+
+  /**
+   * @param wake runs after each change, and must not block
+   */
+  public Subscription subscribe(Predicate<FileChange> relevant, Runnable wake) {
+    return new Subscription(relevant, wake);
   }
 
   /** One thread takes the changes, and any thread may close it. */
   public final class Subscription implements AutoCloseable {
     private final Predicate<FileChange> relevant;
+    private final Runnable wake;
     private final AtomicBoolean changed = new AtomicBoolean(true);
     private long takenNs = world.nanoTime();
 
     /** Guarded by the feed's monitor. */
     private boolean closed;
 
-    private Subscription(Predicate<FileChange> relevant) {
+    private Subscription(Predicate<FileChange> relevant, Runnable wake) {
+      this.wake = wake;
       this.relevant = relevant;
     }
 
@@ -173,6 +182,7 @@ public final class ChangeFeed {
               || (change.kind() != FileChange.Kind.MODIFIED
                   && subscription.relevant.test(change))) {
             subscription.markChanged();
+            subscription.wake.run();
           }
         }
       }

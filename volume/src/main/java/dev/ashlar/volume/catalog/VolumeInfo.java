@@ -27,7 +27,15 @@ public record VolumeInfo(
     List<Snapshot> snapshots,
     List<Client> clients,
     @Nullable String damage,
-    @Nullable String manager) {
+    @Nullable String manager,
+    boolean sharedWriting,
+    List<Fence> fenced) {
+  /**
+   * A client that must not write.
+   *
+   * @param since ISO 8601
+   */
+  public record Fence(String client, String since) {}
 
   /**
    * A connection to a gateway. A gateway with read-only credentials cannot store details, so it is

@@ -3,7 +3,8 @@ package dev.ashlar.volume.catalog;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
-import dev.ashlar.protocol.access.KeptVolumeNames;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
+import dev.ashlar.protocol.message.VolumeRow;
 import java.util.Arrays;
 import java.util.Optional;
 
@@ -34,11 +35,6 @@ public record VolumeRef(String volume, String snapshot) {
 
   public boolean isSnapshot() {
     return !snapshot.isEmpty();
-  }
-
-  /** Whether this is the internal name of a removed volume that the cluster keeps. */
-  public boolean isKept() {
-    return KeptVolumeNames.matches(volume);
   }
 
   public VolumeRef withoutSnapshot() {
@@ -72,5 +68,10 @@ public record VolumeRef(String volume, String snapshot) {
       throw new AshlarException(
           ErrorCode.INVALID, "Expected " + expected + ", but got '" + this + "'");
     }
+  }
+
+  /** The name of a volume's file, which no user can give unless the volume is live. */
+  public static VolumeRef of(VolumeRow volume) {
+    return new VolumeRef(VolumeFiles.nameOf(volume), "");
   }
 }

@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
+import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.volume.log.BaseImage;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.LogBase;
@@ -36,7 +37,7 @@ import org.slf4j.LoggerFactory;
  * operation can be repeated.
  */
 public final class Volume implements BlockDevice {
-  public static final long MAX_BYTES = 64L << 40;
+  public static final long MAX_BYTES = VolumeRow.MAX_BYTES;
 
   /** Writes are admitted in pieces of this size. */
   private static final int WRITE_PIECE_BYTES = 1 << 20;

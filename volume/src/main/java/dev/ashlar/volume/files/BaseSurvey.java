@@ -34,13 +34,12 @@ public final class BaseSurvey implements EpochWalk.Visitor {
    *
    * @param progress receives the bytes read
    */
-  public static RangeSet readAll(
-      VolumeDirectory directory, String volume, LogBase base, LongConsumer progress)
+  public static RangeSet readAll(StoreAccess access, LogBase base, LongConsumer progress)
       throws AshlarException {
     if (!base.hasData()) {
       return new RangeSet();
     }
-    try (PinnedStore store = PinnedStore.open(directory, volume, base.store())) {
+    try (PinnedStore store = PinnedStore.open(access, access.filesOf(base))) {
       return new BaseSurvey(store, progress).run(base);
     }
   }

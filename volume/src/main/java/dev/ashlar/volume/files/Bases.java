@@ -1,7 +1,6 @@
 package dev.ashlar.volume.files;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.volume.log.BaseImage;
 import dev.ashlar.volume.log.BaseSource;
 import dev.ashlar.volume.log.LogBase;
@@ -16,8 +15,7 @@ import org.jspecify.annotations.Nullable;
  * inherits its cache. Thread-safe.
  */
 public final class Bases implements BaseSource {
-  private final Calls.Call<VolumeDirectory, AshlarException> directory;
-  private final String volume;
+  private final StoreAccess access;
   private final boolean ofWriter;
   private final AtomicReference<@Nullable StoredBase> current = new AtomicReference<>();
   private @Nullable PageCache cache;
@@ -25,23 +23,20 @@ public final class Bases implements BaseSource {
   private volatile LongSupplier memoryBytes = () -> 0;
 
   /**
-   * @param directory finds the directory that has the log
    * @param ofWriter whether the caller holds the lease of the log, and so decides about its base
    */
-  public Bases(
-      Calls.Call<VolumeDirectory, AshlarException> directory, String volume, boolean ofWriter) {
-    this.directory = directory;
-    this.volume = volume;
+  public Bases(StoreAccess access, boolean ofWriter) {
+    this.access = access;
     this.ofWriter = ofWriter;
   }
 
   @Override
   public BaseImage open(LogBase base, Resources resources) throws AshlarException {
-    VolumeDirectory found = directory.run();
+    StoreAccess.Listing files = access.filesOf(base);
     memoryBytes = resources.memoryBytes();
     StoredBase opened =
         new StoredBase(
-            () -> PinnedStore.open(found, volume, base.store()),
+            () -> PinnedStore.open(access, files),
             base,
             cacheOf(base.store()),
             resources,

@@ -60,12 +60,16 @@ final class LaneRead {
     return groups;
   }
 
-  /** Returns false if it met damage, which may lie in a gap. */
+  /** Returns false if it met damage or blocks without a grant, which may lie in a gap. */
   private static boolean tryReadGroups(LogSource lane, List<List<Fragment>> groups)
       throws AshlarException {
     List<Fragment> spans = groups.stream().map(LaneRead::span).toList();
     if (!Calls.attempt(
-        () -> read(lane, spans), ErrorCode.DATA_LOST, ErrorCode.DATA_AWAY, ErrorCode.CORRUPT)) {
+        () -> read(lane, spans),
+        ErrorCode.DATA_LOST,
+        ErrorCode.DATA_AWAY,
+        ErrorCode.CORRUPT,
+        ErrorCode.PERMISSION)) {
       return false;
     }
     for (int i = 0; i < groups.size(); i++) {

@@ -2,20 +2,24 @@ package dev.ashlar.volume.files;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.StoreCommand;
+import dev.ashlar.protocol.message.StoreFileRow;
+import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.volume.log.LogSource;
+import dev.ashlar.volume.store.LanePosition;
 import dev.ashlar.volume.store.StoreFiles;
+import dev.ashlar.volume.store.StoreImage;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.HashSet;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Collectors;
+import java.util.stream.Gatherers;
 
 /**
  * The files of a store under write leases. The lease of the index admits one writer, and a lane is
@@ -24,29 +28,36 @@ import java.util.stream.Collectors;
 public final class LeasedStore implements StoreFiles, AutoCloseable {
   private final AshlarFileSystem fs;
   private final FrozenLengths frozen;
-  private final Map<Long, Long> indexes = new TreeMap<>();
   private final List<OpenFile> copies = new ArrayList<>();
-  private final Map<Integer, Attr> lanes = new TreeMap<>();
-  private final Map<Integer, Integer> homes = new HashMap<>();
+  private final Map<Integer, Long> lanes = new TreeMap<>();
   private final Map<Integer, OpenFile> open = new TreeMap<>();
+  private final StoreCommand.Authority authority;
 
   /**
-   * @param links all files of the store, under any names
+   * @param displaces whether to take the store from another process
    */
-  public LeasedStore(VolumeDirectory directory, List<VolumeDirectory.Link> links)
+  public LeasedStore(VolumeDirectory directory, VolumeReply.Store store, boolean displaces)
       throws AshlarException {
     fs = directory.fs();
     frozen = new FrozenLengths(directory);
-    for (VolumeDirectory.Link link : links) {
-      if (link.name().kind() == StoreName.Kind.INDEX) {
-        indexes.put(link.name().number(), link.file().inode());
-      } else if (link.name().kind() == StoreName.Kind.DATA) {
-        lanes.put((int) link.name().number(), link.file());
-      }
+    List<StoreFileRow> files = store.files().stream().map(VolumeReply.StoreFile::row).toList();
+    List<Long> indexes =
+        files.stream()
+            .filter(file -> file.kind() == StoreFileRow.Kind.INDEX)
+            .map(StoreFileRow::inode)
+            .toList();
+    if (indexes.isEmpty()) {
+      throw StoreImage.released();
     }
+    copies.add(
+        new OpenFile(
+            fs,
+            fs.internal()
+                .open(new StoreCommand.LeaseStoreFile(indexes.getFirst(), null, displaces))));
     try {
-      for (long inode : indexes.values()) {
-        copies.add(new OpenFile(fs, inode));
+      authority = new StoreCommand.Authority(store.row().id(), copies.getFirst().leaseEpoch());
+      for (long inode : indexes.subList(1, indexes.size())) {
+        copies.add(lease(inode));
       }
     } catch (AshlarException | RuntimeException e) {
       close();
@@ -54,39 +65,44 @@ public final class LeasedStore implements StoreFiles, AutoCloseable {
     }
   }
 
-  public void addLane(int lane, Attr file) {
-    lanes.put(lane, file);
+  private OpenFile lease(long inode) throws AshlarException {
+    return new OpenFile(
+        fs, fs.internal().open(new StoreCommand.LeaseStoreFile(inode, authority, true)));
   }
 
-  /** Notes which volumes link each lane. */
-  public void noteLinks(List<VolumeDirectory.Link> links) {
-    Map<Integer, LaneClass> classes = new TreeMap<>();
-    for (VolumeDirectory.Link link : links) {
-      int lane = (int) link.name().number();
-      if (link.name().kind() == StoreName.Kind.DATA && lanes.containsKey(lane)) {
-        classes
-            .computeIfAbsent(lane, _ -> new LaneClass(link.file().policy(), new HashSet<>()))
-            .volumes()
-            .add(link.name().volume());
-      }
-    }
-    Map<LaneClass, Integer> oldest = new HashMap<>();
-    homes.clear();
-    classes.forEach((lane, kind) -> homes.put(lane, oldest.computeIfAbsent(kind, _ -> lane)));
+  /** What the masters require of each command that changes the store. */
+  public StoreCommand.Authority authority() {
+    return authority;
   }
 
-  /** Merging lanes that differ in these would change the parity of data, or who can read it. */
-  private record LaneClass(String policy, Set<String> volumes) {}
+  /**
+   * Makes a lane known. All of them must be, from a listing under the lease, before the store is
+   * read.
+   */
+  public void addLane(StoreFileRow lane) {
+    lanes.put((int) lane.number(), lane.inode());
+  }
 
   @Override
-  public int home(int lane) {
-    return homes.getOrDefault(lane, lane);
-  }
-
-  /** Whether the store has exactly these files. */
-  public boolean hasFiles(Set<Long> indexInodes, Set<Long> laneInodes) {
-    return indexInodes.equals(Set.copyOf(indexes.values()))
-        && lanes.values().stream().map(Attr::inode).collect(Collectors.toSet()).equals(laneInodes);
+  public void putGrants(long volume, Map<LanePosition, BitSet> segments) throws AshlarException {
+    List<StoreCommand.Grant> grants =
+        segments.entrySet().stream()
+            .filter(segment -> lanes.containsKey(segment.getKey().lane()))
+            .map(segment ->
+                new StoreCommand.Grant(
+                    inodeOf(segment.getKey().lane()),
+                    segment.getKey().offset() / StoreCommand.Grant.SEGMENT_BYTES,
+                    segment.getValue().toByteArray()))
+            .toList();
+    for (List<StoreCommand.Grant> part :
+        grants.stream().gather(Gatherers.windowFixed(StoreCommand.PutGrants.MAX_GRANTS)).toList()) {
+      var _ =
+          fs.internal()
+              .commandChannel()
+              .submit(
+                  new StoreCommand.PutGrants(authority, volume, 0, part, false),
+                  MasterReply.Done.class);
+    }
   }
 
   @Override
@@ -131,23 +147,17 @@ public final class LeasedStore implements StoreFiles, AutoCloseable {
   }
 
   private long inodeOf(int lane) {
-    return Objects.requireNonNull(lanes.get(lane)).inode();
+    return Objects.requireNonNull(lanes.get(lane));
   }
 
   @Override
   public OpenFile lane(int lane) throws AshlarException {
     OpenFile file = open.get(lane);
     if (file == null) {
-      file = new OpenFile(fs, inodeOf(lane));
+      file = lease(inodeOf(lane));
       open.put(lane, file);
-      // A writer that has lost the index to another must not go on in that one's lanes.
-      checkLease();
     }
     return file;
-  }
-
-  private void checkLease() throws AshlarException {
-    copies.getFirst().checkLease();
   }
 
   @Override

@@ -2,9 +2,7 @@ package dev.ashlar.volume.files;
 
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
-import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.World;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogBase;
@@ -17,10 +15,10 @@ import dev.ashlar.volume.log.LogBase;
  */
 public record LogHead(LogBase base, long bytes) {
   /** A log without changes has a map page, a manifest and a footer. */
-  private static final long STUB_BYTES = 3L * BLOCK_BYTES;
+  static final long STUB_BYTES = 3L * BLOCK_BYTES;
 
-  public static LogHead read(AshlarFileSystem fs, World world, long inode) throws AshlarException {
-    try (PinnedLog log = new PinnedLog(fs, world, inode)) {
+  public static LogHead read(StoreAccess access) throws AshlarException {
+    try (PinnedLog log = PinnedLog.open(access)) {
       return read(log);
     }
   }
@@ -34,6 +32,6 @@ public record LogHead(LogBase base, long bytes) {
 
   /** Whether a file of this length adds nothing to its base, as an absorbed snapshot does. */
   public static boolean isStub(long bytes) {
-    return bytes == STUB_BYTES;
+    return bytes == 0 || bytes == STUB_BYTES;
   }
 }

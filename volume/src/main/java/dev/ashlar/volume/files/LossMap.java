@@ -39,8 +39,7 @@ public final class LossMap {
    * @param pieces receives the lost bytes of chunks that it shows, with their offsets in it
    */
   public static Salvage.Report find(
-      VolumeDirectory directory,
-      String volume,
+      StoreAccess access,
       PinnedLog log,
       VolumeConfig config,
       LossFinder finder,
@@ -50,7 +49,7 @@ public final class LossMap {
     LossMap losses = new LossMap(new SalvagedMap(damaged, config), pieces);
     losses.searchLog(finder.in(log.reader().attr()));
     if (damaged.base().hasData()) {
-      try (PinnedStore store = PinnedStore.open(directory, volume, damaged.base().store())) {
+      try (PinnedStore store = PinnedStore.open(access, access.filesOf(damaged.base()))) {
         StoreDamage damage = finder.in(store);
         EpochWalk.run(
             store.index(),

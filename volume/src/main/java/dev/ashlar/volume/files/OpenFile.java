@@ -4,8 +4,8 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
-import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.volume.log.BaseImage;
 import dev.ashlar.volume.log.BaseSource;
 import dev.ashlar.volume.log.Blocks;
@@ -22,9 +22,10 @@ public final class OpenFile implements LogFile, BaseSource, AutoCloseable {
   private long syncedBytes;
   private boolean changed;
 
-  public OpenFile(AshlarFileSystem fs, long inode) throws AshlarException {
+  /** Takes over the handle. */
+  public OpenFile(AshlarFileSystem fs, FileHandle handle) {
     this.fs = fs;
-    handle = fs.open(inode, OpenMode.WRITE);
+    this.handle = handle;
     syncedBytes = handle.size();
   }
 
@@ -32,10 +33,8 @@ public final class OpenFile implements LogFile, BaseSource, AutoCloseable {
     return handle.inode();
   }
 
-  /** A log that is opened this way can be given another base, but not be read. */
-  @Override
-  public BaseImage open(LogBase base, Resources resources) {
-    return BaseImage.EMPTY;
+  long leaseEpoch() throws AshlarException {
+    return fs.internal().leaseEpoch(handle);
   }
 
   @Override
@@ -75,14 +74,22 @@ public final class OpenFile implements LogFile, BaseSource, AutoCloseable {
         fs.cloneRange(log.number(), from.offset(), changing(), to.offset(), blocks * BLOCK_BYTES);
   }
 
+  /** Makes this empty file share all data of another, durably. */
+  public void shareAll(Attr source) throws AshlarException {
+    fs.internal().share(source, handle);
+    syncedBytes = handle.size();
+  }
+
+  /** A log that is opened in this way gets another base, and reads none. */
+  @Override
+  public BaseImage open(LogBase base, Resources resources) {
+    return BaseImage.EMPTY;
+  }
+
   private FileHandle changing() throws AshlarException {
     fs.internal().useReserve(handle, true);
     changed = true;
     return handle;
-  }
-
-  void checkLease() throws AshlarException {
-    fs.internal().checkLease(handle);
   }
 
   @Override

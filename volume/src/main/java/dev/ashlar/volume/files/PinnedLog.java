@@ -18,6 +18,7 @@ import dev.ashlar.volume.log.RangeSet;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** One committed version of a log, which stays readable whatever happens to the file. */
 public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
@@ -33,18 +34,37 @@ public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
   private final KnownLosses losses;
   private final BaseSource bases;
 
-  /** Opens a file whose base, if it has one, is not needed. */
+  // Both are set before the log is published.
+  private @Nullable StoreAccess access;
+  private @Nullable LogSource empty;
+
+  /** Opens a file as it is: a lane, an index, or a log whose base is not needed. */
   public PinnedLog(AshlarFileSystem fs, World world, long inode) throws AshlarException {
     this(fs, world, inode, NO_BASES);
   }
 
-  /** Takes over the bases. */
+  /** The same with bases, which it takes over. */
   public PinnedLog(AshlarFileSystem fs, World world, long inode, BaseSource bases)
       throws AshlarException {
     this.fs = fs;
     reader = fs.reader(inode);
     losses = new KnownLosses(fs, world, reader.attr());
     this.bases = bases;
+  }
+
+  /** Opens the log of a volume or a snapshot. */
+  public static PinnedLog open(StoreAccess access) throws AshlarException {
+    VolumeDirectory directory = access.directory();
+    PinnedLog log =
+        new PinnedLog(directory.fs(), directory.world(), access.log(), new Bases(access, false));
+    try {
+      log.access = access;
+      log.empty = log.reader.size() == 0 ? EmptyLog.of(access) : null;
+      return log;
+    } catch (AshlarException | RuntimeException e) {
+      log.close();
+      throw e;
+    }
   }
 
   @Override
@@ -54,8 +74,7 @@ public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
 
   @Override
   public Optional<RecordedBase> recordedBase() throws AshlarException {
-    return BaseNotice.readState(fs, new Inode(reader.attr().inode()), size())
-        .map(notice -> new RecordedBase(notice.base(), notice.volumeBytes()));
+    return access == null ? Optional.empty() : access.recordedBase(size());
   }
 
   public FileReader reader() {
@@ -64,7 +83,7 @@ public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
 
   @Override
   public long size() {
-    return reader.size();
+    return empty == null ? reader.size() : empty.size();
   }
 
   @Override
@@ -74,6 +93,10 @@ public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
 
   @Override
   public void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    if (empty != null) {
+      empty.read(offsets, targets);
+      return;
+    }
     for (int i = 0; i < offsets.length; i++) {
       if (losses.overlap(offsets[i], offsets[i] + targets[i].remaining())) {
         throw new AshlarException(ErrorCode.DATA_LOST, "A part of the volume's log is lost");
@@ -97,11 +120,14 @@ public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
 
   @Override
   public int alignedLength(long offset, int maxLength) throws AshlarException {
-    return reader.alignedLength(offset, maxLength);
+    return empty != null ? maxLength : reader.alignedLength(offset, maxLength);
   }
 
   @Override
   public List<RangeSet.Range> storedRanges() throws AshlarException {
+    if (empty != null) {
+      return empty.storedRanges();
+    }
     RangeSet stored = new RangeSet();
     for (long at = 0; at < size(); ) {
       List<DataRange> page = reader.dataRanges(at, size() - at, RANGES_PER_REQUEST);

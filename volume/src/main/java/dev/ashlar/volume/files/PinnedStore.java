@@ -3,14 +3,18 @@ package dev.ashlar.volume.files;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.StoreFileRow;
+import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.store.StoreImage;
 import dev.ashlar.volume.store.StoreRoot;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +27,8 @@ public final class PinnedStore implements AutoCloseable {
   /** A store that is being swept commits about once a second. */
   private static final int ATTEMPTS = 20;
 
+  private static final Duration GRANT_PATIENCE = Duration.ofMinutes(1);
+
   private final AshlarFileSystem fs;
   private final List<PinnedLog> copies = new ArrayList<>();
   private final Map<Integer, PinnedLog> lanes = new HashMap<>();
@@ -33,14 +39,12 @@ public final class PinnedStore implements AutoCloseable {
   }
 
   /** Fails with VERSION_GONE if the directory does not have the store. */
-  static PinnedStore open(VolumeDirectory directory, String volume, long store)
-      throws AshlarException {
+  static PinnedStore open(StoreAccess access, StoreAccess.Listing files) throws AshlarException {
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-      PinnedStore pinned = new PinnedStore(directory.fs());
+      PinnedStore pinned = new PinnedStore(access.directory().fs());
       boolean complete = false;
       try {
-        complete =
-            Calls.orElse(() -> pinned.pin(directory, volume, store), false, ErrorCode.NOT_FOUND);
+        complete = Calls.orElse(() -> pinned.pin(access, files), false, ErrorCode.NOT_FOUND);
         if (complete) {
           return pinned;
         }
@@ -51,48 +55,65 @@ public final class PinnedStore implements AutoCloseable {
       }
     }
     throw new AshlarException(
-        ErrorCode.RETRY, "The store of volume " + volume + " keeps changing; try again");
+        ErrorCode.RETRY, "The store of volume " + access.volume() + " keeps changing; try again");
   }
 
   /** Reads only the root of a store's present version. */
-  public static StoreRoot readRoot(VolumeDirectory directory, List<VolumeDirectory.Link> links)
+  public static StoreRoot readRoot(VolumeDirectory directory, List<VolumeReply.StoreFile> files)
       throws AshlarException {
     try (PinnedStore pinned = new PinnedStore(directory.fs())) {
-      pinned.pinIndex(directory, links);
+      pinned.pinIndex(directory, files);
       return StoreRoot.read(pinned.index());
     }
   }
 
   /** The lanes change before and after the index, so it must be the same before and after them. */
-  private boolean pin(VolumeDirectory directory, String volume, long store) throws AshlarException {
-    List<VolumeDirectory.Link> links = directory.links(volume, store);
-    pinIndex(directory, links);
-    for (VolumeDirectory.Link link : links) {
-      if (link.name().kind() == StoreName.Kind.DATA) {
-        lanes.put(
-            (int) link.name().number(), new PinnedLog(fs, directory.world(), link.file().inode()));
+  private boolean pin(StoreAccess access, StoreAccess.Listing listing) throws AshlarException {
+    List<VolumeReply.StoreFile> files = listing.list();
+    pinIndex(access.directory(), files);
+    for (VolumeReply.StoreFile file : files) {
+      if (file.row().kind() == StoreFileRow.Kind.LANE) {
+        lanes.put((int) file.row().number(), pinLane(access, file.row()));
       }
     }
-    List<VolumeDirectory.Link> after = directory.links(volume, store);
-    if (!names(after).equals(names(links)) || !isLatest()) {
+    if (!isLatest()) {
       return false;
     }
     root = StoreRoot.read(index());
     return true;
   }
 
-  private static List<StoreName> names(List<VolumeDirectory.Link> links) {
-    return links.stream().map(VolumeDirectory.Link::name).toList();
+  /** Waits for the grants that limited credentials need in the lane of another volume. */
+  private PinnedLog pinLane(StoreAccess access, StoreFileRow lane) throws AshlarException {
+    Deadline deadline = new Deadline(access.directory().world(), GRANT_PATIENCE);
+    for (boolean asked = false; ; asked = true) {
+      try {
+        return new PinnedLog(fs, access.directory().world(), lane.inode());
+      } catch (AshlarException e) {
+        if (e.reason() != ErrorReason.NOT_GRANTED) {
+          throw e;
+        }
+        if (!asked) {
+          access.requestGrants(lane.store());
+        }
+        if (!deadline.pause()) {
+          throw new AshlarException(
+              ErrorCode.RETRY,
+              "Volume "
+                  + access.volume()
+                  + " waits for the job volume-cleaner to grant these credentials the blocks of its origin; try again, or see 'ashlar health'",
+              e);
+        }
+      }
+    }
   }
 
-  private void pinIndex(VolumeDirectory directory, List<VolumeDirectory.Link> links)
+  private void pinIndex(VolumeDirectory directory, List<VolumeReply.StoreFile> files)
       throws AshlarException {
-    for (VolumeDirectory.Link link :
-        links.stream()
-            .filter(link -> link.name().kind() == StoreName.Kind.INDEX)
-            .sorted(Comparator.comparingLong(link -> link.name().number()))
-            .toList()) {
-      copies.add(new PinnedLog(fs, directory.world(), link.file().inode()));
+    for (VolumeReply.StoreFile file : files) {
+      if (file.row().kind() == StoreFileRow.Kind.INDEX) {
+        copies.add(new PinnedLog(fs, directory.world(), file.file().inode()));
+      }
     }
     if (copies.isEmpty()) {
       throw StoreImage.released();

@@ -2,6 +2,7 @@ package dev.ashlar.volume.files;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.volume.log.BaseImage;
 import dev.ashlar.volume.log.BaseSource;
@@ -125,7 +126,10 @@ final class StoredBase implements BaseImage {
     try {
       return query.run(current);
     } catch (AshlarException e) {
-      if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.VERSION_GONE) {
+      // The grants for blocks that the store has moved since this version are gone.
+      boolean moved =
+          e.reason() == ErrorReason.NOT_GRANTED && !outlived && !current.store.isLatest();
+      if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.VERSION_GONE && !moved) {
         throw e;
       }
       replace(current, null); // the pin has lapsed

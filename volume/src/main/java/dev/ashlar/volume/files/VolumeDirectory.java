@@ -3,31 +3,28 @@ package dev.ashlar.volume.files;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.codec.DecodeException;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.protocol.internal.errors.Invariant;
-import dev.ashlar.protocol.internal.volume.ReservedNames;
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.ExtentCommand.UnlinkStoreFiles;
+import dev.ashlar.protocol.message.LogState;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.StoreFileRow;
+import dev.ashlar.protocol.message.VolumeLabel;
+import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.protocol.message.VolumeRequest;
+import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.protocol.message.VolumeSnapshotRow;
+import dev.ashlar.volume.migration.OldLink;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** The directory of the volumes, or that directory in a snapshot. */
 public record VolumeDirectory(AshlarFileSystem fs, World world, long inode) {
   private static final int PAGE_ENTRIES = 200;
-
-  /** An entry for a file of a store. */
-  public record Link(StoreName name, Attr file) {
-    public static Optional<Link> of(MasterReply.Entry entry) {
-      return StoreName.parse(entry.name())
-          .filter(_ -> entry.attr().nodeType() == NodeType.FILE)
-          .map(name -> new Link(name, entry.attr()));
-    }
-  }
 
   /** The entries whose names continue {@code prefix}, in order. */
   public List<MasterReply.Entry> entries(String prefix) throws AshlarException {
@@ -48,70 +45,54 @@ public record VolumeDirectory(AshlarFileSystem fs, World world, long inode) {
     return found;
   }
 
-  /** The files of all stores under a volume's name. */
-  public List<Link> links(String volume) throws AshlarException {
-    return entries(ReservedNames.of(volume, "")).stream()
-        .flatMap(entry -> Link.of(entry).stream())
-        .toList();
-  }
-
-  /** The index and the lanes of one store under a volume's name. */
-  public List<Link> links(String volume, long store) throws AshlarException {
-    return links(volume).stream()
-        .filter(link -> link.name.store() == store && link.name.isLinked())
-        .toList();
-  }
-
-  /** A text that changes whenever the job writes to a store of a volume. */
-  public String progress(String volume) throws AshlarException {
-    return links(volume).stream()
-        .map(link -> link.file.inode() + " " + link.file.version())
-        .collect(Collectors.joining(" "));
-  }
-
-  /** A number that grows whenever an entry is added, removed or renamed. */
-  public long version() throws AshlarException {
-    return fs.getattr(inode).version();
-  }
-
-  /**
-   * Removes a frozen log or a stub unless it is gone. That needs no condition, because no other
-   * file ever gets its name, and no volume's data depends on it.
-   */
-  public void unlink(StoreName name) throws AshlarException {
-    Invariant.check(!name.isLinked(), () -> name + " is to be removed without a condition");
-    Calls.attempt(() -> fs.unlink(inode, name.toString()), ErrorCode.NOT_FOUND);
-  }
-
-  /**
-   * Removes entries in order, for as long as nobody else changes the directory.
-   *
-   * @param version the {@link #version} from before the listing that showed them to be unneeded
-   * @return how many were removed
-   */
-  public int unlinkIfUnchanged(long version, List<StoreName> names) throws AshlarException {
-    long expected = version;
-    for (int done = 0; done < names.size(); done += UnlinkStoreFiles.MAX_NAMES) {
-      List<String> next =
-          names.stream()
-              .skip(done)
-              .limit(UnlinkStoreFiles.MAX_NAMES)
-              .map(StoreName::toString)
-              .toList();
-      try {
-        expected =
-            fs.internal()
-                .commandChannel()
-                .submit(new UnlinkStoreFiles(inode, expected, next), MasterReply.AttrReply.class)
-                .attr()
-                .version();
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.CONFLICT) {
-          throw e;
-        }
-        return done;
-      }
+  /** The copy of a file's row. A file of an earlier release has none. */
+  public Optional<VolumeLabel> label(long file) throws AshlarException {
+    byte[] bytes =
+        Calls.orNull(() -> fs.getxattr(file, VolumeLabel.ATTRIBUTE), ErrorCode.NO_ATTRIBUTE);
+    try {
+      return bytes == null
+          ? Optional.empty()
+          : Optional.of(RecordCodec.decode(VolumeLabel.class, bytes));
+    } catch (DecodeException e) {
+      throw new AshlarException(
+          ErrorCode.CORRUPT, "The label of inode " + file + " cannot be decoded", e);
     }
-    return names.size();
+  }
+
+  /** The state of the log of a volume or a snapshot, unless it is one of an earlier release. */
+  public Optional<LogState> content(long log) throws AshlarException {
+    return label(log)
+        .map(label ->
+            label.volume() instanceof VolumeRow volume
+                ? volume.content()
+                : label.snapshot() instanceof VolumeSnapshotRow snapshot
+                    ? snapshot.content()
+                    : null);
+  }
+
+  /**
+   * The index and some lanes of a store; none if the directory does not have it.
+   *
+   * @param volume its links count in a directory of an earlier release
+   * @param lanes null for a log of an earlier release
+   * @param log the token of a frozen log that is wanted too; 0 for none
+   */
+  public List<VolumeReply.StoreFile> storeFiles(
+      String volume, long store, int @Nullable [] lanes, long log) throws AshlarException {
+    if (lanes != null && fs.featureLevel() >= FeatureLevel.VOLUME_ROWS) {
+      return fs.internal()
+          .commandChannel()
+          .query(
+              new VolumeRequest.FindStoreFiles(inode, store, lanes, log),
+              VolumeReply.StoreFiles.class)
+          .files();
+    }
+    return entries(OldLink.prefix(volume)).stream()
+        .flatMap(entry -> OldLink.of(entry).stream())
+        .map(OldLink::target)
+        .filter(file ->
+            file.row().store() == store
+                && (file.row().kind() != StoreFileRow.Kind.LOG || file.row().number() == log))
+        .toList();
   }
 }

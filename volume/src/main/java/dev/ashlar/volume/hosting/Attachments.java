@@ -31,7 +31,12 @@ public record Attachments(AshlarFileSystem fs, VolumeService volumes, VolumeRef 
   private static final int PAGE = 100;
   private static final Duration RACE_TIMEOUT = Duration.ofSeconds(10);
   private static final Set<ErrorCode> RACES =
-      Set.of(ErrorCode.EXISTS, ErrorCode.NOT_FOUND, ErrorCode.NOT_EMPTY, ErrorCode.NOT_DIRECTORY);
+      Set.of(
+          ErrorCode.EXISTS,
+          ErrorCode.CONFLICT,
+          ErrorCode.NOT_FOUND,
+          ErrorCode.NOT_EMPTY,
+          ErrorCode.NOT_DIRECTORY);
 
   /** What a node may do. The names of all but the first are stored. */
   public enum Access {
@@ -137,21 +142,24 @@ public record Attachments(AshlarFileSystem fs, VolumeService volumes, VolumeRef 
    * partitioned one looks like one that has let go. The gateway of any other watches its link.
    */
   public void detach(Attachment attachment) throws AshlarException {
-    var _ = retry().call(() -> Calls.attempt(() -> tryDetach(attachment), ErrorCode.CONFLICT));
+    retry().run(() -> tryDetach(attachment));
     removeEmptyDirectory();
   }
 
-  /** Fails with NOT_FOUND if the link is removed or the volume's log is replaced meanwhile. */
+  /**
+   * Fails with NOT_FOUND or CONFLICT if the link is removed or the volume's log is replaced
+   * meanwhile.
+   */
   private void tryDetach(Attachment attachment) throws AshlarException {
     if (!of(attachment.node).equals(Optional.of(attachment))) {
       return;
     }
     Long log = Calls.orNull(() -> volumes.identity(volume), ErrorCode.NOT_FOUND);
     Command.Unlink link = new Command.Unlink(attachment.directory, attachment.name);
-    if (log != null && attachment.access == Access.EXCLUSIVE) {
-      volumes.detachByForce(volume, link.parent(), link.name(), attachment.inode);
-    } else if (log != null) {
-      fs.internal().detach(new Command.Detach(link, attachment.inode, log, List.of()));
+    if (log != null) {
+      volumes
+          .fences()
+          .revoke(volume, log, link, attachment.inode, attachment.access == Access.EXCLUSIVE);
     } else {
       fs.guard()
           .named(link.parent(), link.name(), attachment.inode)
@@ -169,15 +177,18 @@ public record Attachments(AshlarFileSystem fs, VolumeService volumes, VolumeRef 
   /**
    * Fences the volume's writer, and ends its present attachments. Fails, and ends none, if another
    * volume has taken the name meanwhile.
+   *
+   * @return the clients that were fenced
    */
-  public void detachByForce() throws AshlarException {
+  public List<String> detachByForce() throws AshlarException {
     long identity = volumes.identity(volume);
     // Limited credentials cannot see the attachments.
     List<Attachment> present = Calls.orElse(this::all, List.of(), ErrorCode.PERMISSION);
-    volumes.detachByForce(volume, identity);
+    List<String> fenced = volumes.fences().detach(volume, identity);
     for (Attachment attachment : present) {
       Calls.attempt(() -> detach(attachment), ErrorCode.PERMISSION);
     }
+    return fenced;
   }
 
   private List<Attachment> all() throws AshlarException {

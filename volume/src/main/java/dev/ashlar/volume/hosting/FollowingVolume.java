@@ -7,12 +7,12 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.volume.catalog.Catalog;
-import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.files.Bases;
 import dev.ashlar.volume.files.PinnedLog;
+import dev.ashlar.volume.files.StoreAccess;
 import dev.ashlar.volume.log.BaseImage;
 import dev.ashlar.volume.log.BaseSource;
 import dev.ashlar.volume.log.LogBase;
@@ -46,6 +46,7 @@ final class FollowingVolume {
   private final World world;
   private final long inode;
   private final VolumeConfig config;
+  private final StoreAccess access;
   private final Bases bases;
 
   /** Held while asking the leader. Taken before {@code viewLock}. */
@@ -114,9 +115,10 @@ final class FollowingVolume {
     }
   }
 
-  FollowingVolume(Catalog catalog, VolumeRef name, long inode, LongSupplier memoryBytes) {
-    bases = catalog.bases(name);
-    this.inode = inode;
+  FollowingVolume(Catalog catalog, StoreAccess access, LongSupplier memoryBytes) {
+    this.access = access;
+    bases = new Bases(access, false);
+    inode = access.log();
     this.catalog = catalog;
     fs = catalog.fs;
     world = catalog.world;
@@ -214,7 +216,7 @@ final class FollowingVolume {
   }
 
   private View advance() throws AshlarException {
-    PinnedLog newest = new PinnedLog(fs, world, inode);
+    PinnedLog newest = PinnedLog.open(access);
     Lock lock = viewLock.writeLock();
     lock.lock();
     View old = view;
@@ -222,10 +224,11 @@ final class FollowingVolume {
     generation.incrementAndGet();
     try {
       if (old != null) {
-        long oldBytes = old.log.size();
+        long oldBytes = old.log.pinned.reader().size();
         old.log.pinned.close();
         old.log.pinned = newest;
-        if (newest.size() == oldBytes || old.volume.catchUp()) {
+        // An empty file only stands for a log, which its first writer need not continue.
+        if (oldBytes > 0 && (newest.size() == oldBytes || old.volume.catchUp())) {
           view = old;
           return old;
         }

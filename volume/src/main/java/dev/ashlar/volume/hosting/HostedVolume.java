@@ -2,7 +2,10 @@ package dev.ashlar.volume.hosting;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.message.AttachmentRow;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.attachment.Attacher;
 import dev.ashlar.volume.catalog.Catalog;
@@ -11,26 +14,26 @@ import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.VolumeMemory;
 import dev.ashlar.volume.engine.WriteThrough;
-import dev.ashlar.volume.lease.Claim;
-import dev.ashlar.volume.lease.ClientRegistration;
+import dev.ashlar.volume.lease.Attachment;
+import dev.ashlar.volume.lease.LeaseSource;
 import dev.ashlar.volume.lifecycle.VolumeService;
-import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One volume that a gateway has open, shared by its client connections. Thread-safe. */
+/** One attachment that a gateway serves, shared by the connections of its client. Thread-safe. */
 final class HostedVolume {
   private static final Logger LOG = LoggerFactory.getLogger(HostedVolume.class);
   private static final long POLL_NS = 1_000_000_000;
 
   /** A volume counts as busy for this long after a request. */
   private static final long BUSY_NS = 30_000_000_000L;
-
-  /** Connections that arrive this soon after a forced detach are taken for its old clients. */
-  static final Duration RECONNECT_WINDOW = Duration.ofSeconds(30);
 
   /**
    * What the volumes of one gateway share.
@@ -42,63 +45,52 @@ final class HostedVolume {
       VolumeService volumes,
       VolumeMemory memory,
       boolean writeThrough,
-      AtomicBoolean flushFailed) {}
-
-  /**
-   * Connections with equal keys share a device.
-   *
-   * @param attachment the inode of a file whose removal detaches the writer; 0 for none
-   * @param claim the number of a movable mapping's claim; 0 for none
-   */
-  record Key(long inode, Mode mode, long attachment, long claim) {}
-
-  enum Mode {
-    WRITABLE,
-    /** Writable in turns with the clients of other gateways. */
-    SHARED,
-    /** One version, read-only. */
-    FIXED,
-
-    /** For clients that reconnect after a forced detach: they can read, but never write. */
-    DETACHED;
-
-    boolean writes() {
-      return this == WRITABLE || this == SHARED;
-    }
-  }
+      AtomicBoolean flushFailed,
+      PauseDetector pauses) {}
 
   /** Guarded by the host's monitor. */
-  int connections;
+  int users;
 
   private final Gateway gateway;
   private final Attacher attacher;
   private final VolumeRef name;
   private final long inode;
-  private final Mode mode;
-  private final long attachment;
+  private final AttachmentRow.Terms terms;
+  private final Calls.Call<Attachment, AshlarException> attach;
   private final World.Signal closing;
   private final VolumeMemory.Share memory;
   private final CompletableFuture<String> revoked = new CompletableFuture<>();
+  private final List<AttachmentRow.Connection> connections = new CopyOnWriteArrayList<>();
+
+  /** Keeps an older list of connections from overtaking a newer one. */
+  private final ReentrantLock publishing = new ReentrantLock();
+
   private volatile @Nullable Parts parts;
   private volatile long lastChangeNs;
 
   /** Exactly one of {@code shared} and {@code fixed} is under the device. */
   private record Parts(
-      ClientRegistration registration,
+      Attachment attachment,
       BlockDevice device,
       @Nullable SharedVolume shared,
       @Nullable AttachedVolume fixed) {}
 
-  HostedVolume(Gateway gateway, Attacher plain, VolumeRef name, Key key) {
+  /**
+   * @param terms an attachment that only reads serves one version of the volume
+   */
+  HostedVolume(
+      Gateway gateway,
+      Attacher attacher,
+      VolumeRef name,
+      long inode,
+      AttachmentRow.Terms terms,
+      Calls.Call<Attachment, AshlarException> attach) {
     this.gateway = gateway;
+    this.attacher = attacher;
     this.name = name;
-    inode = key.inode();
-    mode = key.mode();
-    attachment = key.attachment();
-    attacher =
-        key.claim() == 0
-            ? plain
-            : plain.as(plain.writer().claiming(new Claim(plain.catalog().fs, inode, key.claim())));
+    this.inode = inode;
+    this.terms = terms;
+    this.attach = attach;
     memory = gateway.memory.open();
     closing = attacher.catalog().world.signal();
     lastChangeNs = attacher.catalog().world.nanoTime() - BUSY_NS;
@@ -110,26 +102,33 @@ final class HostedVolume {
     return revoked.isDone();
   }
 
-  /** Whether the volume was detached by force since its first client connected here. */
-  boolean wasDetached() throws AshlarException {
-    Parts opened = parts;
-    return opened != null && opened.registration.wasDetached();
+  boolean serves(Client client) {
+    return connections.stream().anyMatch(each -> each.client().equals(client.name()));
   }
 
-  VolumeConnection connect(String client, Runnable leave) throws AshlarException {
+  /**
+   * @param leave runs at the end of the connection, and learns whether the client has closed it
+   */
+  VolumeConnection connect(Client client, Consumer<Boolean> leave) throws AshlarException {
     Parts opened = open();
-    Runnable unregister = opened.registration.add(client);
+    AttachmentRow.Connection listed =
+        new AttachmentRow.Connection(
+            terms.writes() ? client.name() : "",
+            SafeText.of(client.address()),
+            attacher.catalog().world.wallMs());
+    connections.add(listed);
     try {
-      opened.registration.publish();
+      // A read-only cluster stores no attachment, and refuses every write itself.
+      Calls.attempt(() -> publish(opened), ErrorCode.PERMISSION);
       if (opened.shared != null) {
         opened.shared.refresh();
       }
       reportMemory(opened);
     } catch (AshlarException | RuntimeException e) {
-      unregister.run();
+      connections.remove(listed);
       throw e;
     }
-    return new Connection(opened, unregister, leave);
+    return new Connection(opened, listed, leave);
   }
 
   private synchronized Parts open() throws AshlarException {
@@ -137,19 +136,21 @@ final class HostedVolume {
     if (opened != null) {
       return opened;
     }
-    ClientRegistration registration =
-        new ClientRegistration(
-            attacher.catalog(), attacher.writer(), inode, mode.writes(), attachment);
-    if (mode == Mode.FIXED) {
-      AttachedVolume fixed = gateway.volumes.attachReadOnly(name, memory);
-      opened = new Parts(registration, fixed, null, fixed);
-    } else {
+    if (terms.writes()) {
+      Attachment attachment = attach.run();
       SharedVolume shared =
           new SharedVolume(
-              attacher, name, inode, memory, registration, revoked, mode == Mode.SHARED);
-      BlockDevice device =
-          gateway.writeThrough ? new WriteThrough(shared, attacher.catalog().world) : shared;
-      opened = new Parts(registration, device, shared, null);
+              attacher, name, inode, memory, attachment, terms, revoked, gateway.pauses);
+      opened =
+          new Parts(
+              attachment,
+              gateway.writeThrough ? new WriteThrough(shared, attacher.catalog().world) : shared,
+              shared,
+              null);
+    } else {
+      Attachment attachment = attach.run(); // it holds nothing before it is published
+      AttachedVolume fixed = gateway.volumes.attachReadOnly(name, memory);
+      opened = new Parts(attachment, fixed, null, fixed);
     }
     parts = opened;
     Parts watched = opened;
@@ -161,10 +162,10 @@ final class HostedVolume {
     Catalog catalog = attacher.catalog();
     try (ChangeFeed.Subscription log =
             catalog.changes.subscribe(change -> change.inode() == inode);
-        ChangeFeed.Subscription link =
-            new ChangeFeed(catalog.fs, catalog.world, () -> attachment).subscribe(_ -> true)) {
+        ChangeFeed.Subscription permit =
+            new ChangeFeed(catalog.fs, catalog.world, terms::permit).subscribe(_ -> true)) {
       while (!closing.await(POLL_NS) && !isRevoked()) {
-        long since = attacher.catalog().world.nanoTime() - BUSY_NS;
+        long since = catalog.world.nanoTime() - BUSY_NS;
         memory.setBusy(
             watched.shared == null
                 || lastChangeNs - since > 0
@@ -172,7 +173,8 @@ final class HostedVolume {
         try {
           reportMemory(watched);
           if (watched.shared != null) {
-            watched.shared.poll(() -> log.takeChange() || (attachment != 0 && link.takeChange()));
+            watched.shared.poll(
+                () -> log.takeChange() || (terms.permit() != 0 && permit.takeChange()));
           }
           if (watched.fixed != null) {
             watched.fixed.releaseMemory(); // its share shrinks when other volumes are opened
@@ -195,12 +197,34 @@ final class HostedVolume {
             + (opened.fixed == null ? 0 : opened.fixed.fixedMemoryBytes()));
   }
 
+  /**
+   * The last connection stays listed until the attachment is closed, because the masters must know
+   * who leaves.
+   */
+  private void publish(Parts opened) throws AshlarException {
+    publishing.lock();
+    try {
+      List<AttachmentRow.Connection> listed =
+          connections.stream().limit(AttachmentRow.MAX_CONNECTIONS).toList();
+      if (!listed.isEmpty()) {
+        opened.attachment.publish(listed);
+      }
+    } catch (AshlarException e) {
+      if (terms.writes() && LeaseSource.isGone(e)) {
+        revoked.complete("its attachment has ended");
+      }
+      throw e;
+    } finally {
+      publishing.unlock();
+    }
+  }
+
   /** The next poll retries after a failure. */
   void publishClients() {
     Parts opened = parts;
     try {
       if (opened != null && !isRevoked()) {
-        opened.registration.publish();
+        publish(opened);
       }
     } catch (AshlarException e) {
       LOG.debug("Cannot list the clients of {}: {}", name, e.getMessage());
@@ -208,31 +232,31 @@ final class HostedVolume {
   }
 
   /** Call after the last connection has closed. */
-  void close() {
+  void close(boolean byClient) {
     closing.raise();
     memory.close();
     Parts opened = parts;
     if (opened == null) {
       return;
     }
-    opened.registration.close();
     if (opened.shared != null) {
       opened.shared.close();
     }
     if (opened.fixed != null) {
       opened.fixed.abandon();
     }
+    opened.attachment.close(byClient && !isRevoked());
   }
 
   private final class Connection implements VolumeConnection {
     private final Parts parts;
-    private final Runnable unregister;
-    private final Runnable leave;
+    private final AttachmentRow.Connection listed;
+    private final Consumer<Boolean> leave;
     private volatile boolean writing;
 
-    Connection(Parts parts, Runnable unregister, Runnable leave) {
+    Connection(Parts parts, AttachmentRow.Connection listed, Consumer<Boolean> leave) {
       this.parts = parts;
-      this.unregister = unregister;
+      this.listed = listed;
       this.leave = leave;
     }
 
@@ -243,15 +267,6 @@ final class HostedVolume {
 
     @Override
     public void beforeChange() throws AshlarException {
-      if (mode == Mode.DETACHED) {
-        throw new AshlarException(
-            ErrorCode.LEASE_LOST,
-            name.title()
-                + " was detached from this gateway by force. To write it again, use another gateway or connect"
-                + " again "
-                + RECONNECT_WINDOW.toSeconds()
-                + " seconds after the detach");
-      }
       lastChangeNs = attacher.catalog().world.nanoTime();
       if (!writing) {
         startWriting();
@@ -274,7 +289,12 @@ final class HostedVolume {
     }
 
     @Override
-    public void close() {
+    public long recalls() throws AshlarException {
+      return parts.attachment.recalls();
+    }
+
+    @Override
+    public void close(boolean byClient) {
       try {
         if (writing && parts.shared != null) {
           parts.shared.removeWritingClient();
@@ -286,8 +306,8 @@ final class HostedVolume {
               "Detached {} and dropped the writes that were not flushed: {}", name, e.getMessage());
         }
       } finally {
-        unregister.run();
-        leave.run();
+        connections.remove(listed);
+        leave.accept(byClient);
       }
     }
   }

@@ -1,9 +1,12 @@
 package dev.ashlar.volume.hosting;
 
+import dev.ashlar.client.recall.RecallRequests;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.message.AttachmentCommand;
+import dev.ashlar.protocol.message.AttachmentRow;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.attachment.Attacher;
@@ -12,11 +15,9 @@ import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.WriteThrough;
 import dev.ashlar.volume.hosting.FollowingVolume.Query;
-import dev.ashlar.volume.lease.Claim;
-import dev.ashlar.volume.lease.ClientRegistration;
-import dev.ashlar.volume.lease.LeaseAcquirer;
+import dev.ashlar.volume.lease.Attachment;
+import dev.ashlar.volume.lease.LeaseSource;
 import dev.ashlar.volume.lease.LeasedLog;
-import dev.ashlar.volume.lease.Recall;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -28,14 +29,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A volume that several gateways can serve, because each holds the write lease only while its
- * clients write. Otherwise it reads through a {@link FollowingVolume}. Thread-safe.
+ * One attachment's view of a volume that several may have, because each holds the write lease only
+ * while its client writes. Otherwise it reads through a {@link FollowingVolume}. Thread-safe.
  *
  * <pre>
- * following --first write--> writing --the last client that wrote leaves--> following
- * writing   --only the background cleaner took over, and nothing is unflushed--> following
- * writing   --it takes turns, and another gateway waits--> following
- * any       --fenced, superseded, detached by force, or removed--> revoked, which is final
+ * following --first write--> writing --the last connection that wrote closes--> following
+ * writing --it has lost the lease but not the attachment, and nothing is unflushed--> following
+ * writing --it takes turns, and another attachment waits--> following
+ * any --the attachment has ended--> revoked, which is final
  * </pre>
  */
 final class SharedVolume implements BlockDevice {
@@ -45,10 +46,11 @@ final class SharedVolume implements BlockDevice {
   private final VolumeRef name;
   private final long inode;
   private final LongSupplier memoryBytes;
-  private final ClientRegistration registration;
+  private final Attachment attachment;
+  private final AttachmentRow.Terms terms;
+  private final PauseDetector pauses;
   private final FollowingVolume follower;
   private final CompletableFuture<String> revoked;
-  private final boolean takesTurns;
 
   /** Held while the lease is acquired or released. Taken before this object's monitor. */
   private final ReentrantLock transition = new ReentrantLock();
@@ -58,20 +60,14 @@ final class SharedVolume implements BlockDevice {
   private volatile @Nullable Long lastReadNs;
   private volatile boolean handingOver;
 
-  /** Whether there were requests since the last {@link #poll}. */
-  private volatile boolean used;
+  /** Whether the next {@link #poll} must ask the masters, even without a change. */
+  private volatile boolean pollsAgain;
 
-  /** When the last check began that found this gateway neither detached nor superseded. */
-  private volatile long confirmedNs;
+  /** The latest lease of the log, as of the last check that no pause had preceded. */
+  private volatile long seenLeaseEpoch;
 
   /** Guarded by {@code transition}. */
   private int writingClients;
-
-  /** For the polling thread. */
-  private boolean pollsAgain;
-
-  /** When earlier movable mappings have seen the claim. Guarded by {@code transition}. */
-  private @Nullable Deadline claimSeen;
 
   // Guarded by this object's monitor, so that a writer is never dropped with unflushed changes.
   private long changes;
@@ -79,29 +75,37 @@ final class SharedVolume implements BlockDevice {
 
   /**
    * @param revoked completed with a reason, by this object or its owner, to end all I/O
-   * @param takesTurns whether to ask for the lease, and to hand it over when asked
    */
   SharedVolume(
       Attacher attacher,
       VolumeRef name,
       long inode,
       LongSupplier memoryBytes,
-      ClientRegistration registration,
+      Attachment attachment,
+      AttachmentRow.Terms terms,
       CompletableFuture<String> revoked,
-      boolean takesTurns) {
-    this.takesTurns = takesTurns;
+      PauseDetector pauses)
+      throws AshlarException {
     this.attacher = attacher;
     this.name = name;
     this.inode = inode;
     this.memoryBytes = memoryBytes;
-    this.registration = registration;
+    this.attachment = attachment;
+    this.terms = terms;
     this.revoked = revoked;
-    confirmedNs = attacher.catalog().world.nanoTime();
-    follower = new FollowingVolume(attacher.catalog(), name, inode, memoryBytes);
+    this.pauses = pauses;
+    follower =
+        new FollowingVolume(
+            attacher.catalog(), attacher.catalog().access(name, inode), memoryBytes);
   }
 
-  /** Learns the current size, and checks that the volume is readable. */
+  private boolean takesTurns() {
+    return terms.mode() == AttachmentRow.Mode.SHARED;
+  }
+
+  /** Learns the current size, and checks that the volume is attached and readable. */
   void refresh() throws AshlarException {
+    seenLeaseEpoch = requireAttached().leaseEpoch();
     size = queryOnce(BlockDevice::size);
   }
 
@@ -134,23 +138,8 @@ final class SharedVolume implements BlockDevice {
   }
 
   private <T> T query(Query<T> query) throws AshlarException {
-    beginRequest();
-    return attacher.retry().call(() -> queryOnce(query));
-  }
 
-  /** An idle volume is not polled, so the first request after a pause makes that check itself. */
-  private void beginRequest() throws AshlarException {
-    if (!used) {
-      used = true;
-    }
-    if (attacher.catalog().world.nanoTime() - confirmedNs > LeasedLog.TOKEN_TRUST.toNanos()) {
-      requireNotRevoked();
-      try {
-        var _ = attacher.retry().call(Calls.asCall(this::requireAttached));
-      } catch (AshlarException e) {
-        throw revokeIfRemoved(e);
-      }
-    }
+    return attacher.retry().call(() -> queryOnce(query));
   }
 
   private <T> T queryOnce(Query<T> query) throws AshlarException {
@@ -161,7 +150,7 @@ final class SharedVolume implements BlockDevice {
         return current == null ? follower.query(query) : query.run(current);
       } catch (AshlarException e) {
         if (current == null || !wasReplaced(current)) {
-          throw revokeIfRemoved(e);
+          throw revokeIfGone(e);
         }
       }
     }
@@ -219,102 +208,91 @@ final class SharedVolume implements BlockDevice {
     }
   }
 
-  /** Waits for the lease, unless this gateway has it. */
+  /** Waits for the lease, unless this attachment has it. */
   AttachedVolume requireWriter() throws AshlarException {
-    beginRequest();
     requireNotRevoked();
     AttachedVolume current = writer;
     if (current != null && !handingOver) {
       return current;
     }
+    Catalog catalog = attacher.catalog();
     Deadline deadline =
         new Deadline(
-            attacher.catalog().world,
-            takesTurns ? attacher.retry().timeout() : LeaseAcquirer.TAKEOVER_WAIT);
-    Recall recall = new Recall(attacher.catalog().fs, attacher.catalog().world);
-    try {
-      do {
-        if (attacher.retry().call(() -> tryAttach(recall)) && (current = writer) != null) {
-          return current;
+            catalog.world, takesTurns() ? attacher.retry().timeout() : LeaseSource.TAKEOVER_WAIT);
+    RecallRequests recall = new RecallRequests(catalog.fs, catalog.world);
+    while (true) {
+      try {
+        return attacher.retry().call(this::attach);
+      } catch (AshlarException e) {
+        if (revoked.isDone() || !LeaseSource.isBusy(e)) {
+          throw revokeIfGone(e);
         }
-      } while (deadline.pause());
-      throw attacher.leases().inUseError(name);
-    } catch (AshlarException e) {
-      throw revokeIfRemoved(e);
+        if (!terms.mapping()) { // mappings settle the lease among themselves
+          attacher.leases().recallMappings(recall, inode);
+        }
+        if (!deadline.pause()) {
+          throw e;
+        }
+      }
     }
   }
 
-  private boolean tryAttach(Recall recall) throws AshlarException {
+  private AttachedVolume attach() throws AshlarException {
     transition.lock();
     try {
       requireNotRevoked();
-      if (writer != null) {
-        return true;
+      if (writer instanceof AttachedVolume current) {
+        return current;
       }
-      requireAttached();
       attacher.catalog().roles(name).requireNoCopy(); // a lease would hold up its job
-      Claim claim = attacher.writer().claim();
-      if (claim != null && claimSeen == null) {
-        claim.publish();
-        claimSeen = new Deadline(attacher.catalog().world, LeasedLog.TOKEN_TRUST);
-      } else if (claim != null && claimSeen != null && claimSeen.expired()) {
-        attacher.leases().breakEarlierMapping(claim);
+      // The client may have given up on this gateway, and have overwritten the waiting request
+      // through another.
+      if (terms.mode() == AttachmentRow.Mode.EXCLUSIVE
+          && !terms.mapping()
+          && pauses.tick()
+          && requireAttached().leaseEpoch() != seenLeaseEpoch) {
+        revoked.complete("it was written while this gateway stood still");
+        requireNotRevoked();
       }
-      LeasedLog log = attacher.leases().tryAcquire(name, inode).orElse(null);
-      if (log == null) {
-        if (takesTurns && !isWanted()) {
-          attacher.catalog().setAttribute(inode, Catalog.WANTED, "");
-        }
-        attacher.leases().recallMappings(recall, inode);
-        return false;
-      }
-      try {
-        requireAttached(); // this process may have paused since the check
-      } catch (AshlarException | RuntimeException e) {
-        log.close();
-        throw e;
-      }
+      LeasedLog log =
+          LeasedLog.acquire(attacher.catalog(), name, attachment, AttachmentCommand.Purpose.WRITE);
       follower.release();
-      writer = attacher.attach(name, log, memoryBytes);
-      used = true; // another gateway may have asked for the lease meanwhile
+      AttachedVolume attached = attacher.attach(name, log, memoryBytes);
+      writer = attached;
+      pollsAgain = true; // another attachment may have asked for the lease meanwhile
       LOG.info("Attached {} for writing", name);
-      return true;
+      return attached;
     } finally {
       transition.unlock();
     }
   }
 
-  private void requireAttached() throws AshlarException {
-    long askedNs = attacher.catalog().world.nanoTime();
-    if (registration.wasRevoked()) {
-      revoked.complete("it was detached with 'volume detach --force'");
+  private Attachment.Standing requireAttached() throws AshlarException {
+    Attachment.Standing standing = attachment.standing();
+    if (standing.ended() instanceof String cause) {
+      revoked.complete(cause);
     }
-    revokeIfSuperseded();
     requireNotRevoked();
-    confirmedNs = askedNs;
-  }
-
-  private void revokeIfSuperseded() throws AshlarException {
-    Claim claim = attacher.writer().claim();
-    if (claim != null && claim.isSuperseded()) {
-      revoked.complete("it has moved to a later mapping");
-    }
+    return standing;
   }
 
   /**
    * Handles a writer's failure. Returns true if the writer was dropped without losing a completed
-   * change.
+   * change, and the attachment goes on.
    */
-  private boolean wasReplaced(AttachedVolume failed) {
+  private boolean wasReplaced(AttachedVolume failed) throws AshlarException {
     if (!failed.isFenced()) {
       return false;
     }
+    // Only then is the client's cache still valid: the cleaner has had the lease, or a client that
+    // shares the volume.
+    var _ = attacher.retry().call(this::requireAttached);
     synchronized (this) {
       if (!failed.equals(writer)) {
         return true;
       }
-      if (!failed.wasOnlyCleaned() || flushedChanges < changes) {
-        revoked.complete("another process has taken it over or detached it");
+      if (flushedChanges < changes) {
+        revoked.complete("it has lost its lease, with writes that were not flushed");
         return false;
       }
       stopWriting(failed);
@@ -326,12 +304,12 @@ final class SharedVolume implements BlockDevice {
   private synchronized void stopWriting(AttachedVolume current) {
     size = current.size();
     writer = null;
-    used = true; // the next poll takes over a pending resize
+    pollsAgain = true; // to take over a pending resize
   }
 
-  private AshlarException revokeIfRemoved(AshlarException failure) {
-    if (failure.code() == ErrorCode.NOT_FOUND) {
-      revoked.complete("it was removed or replaced");
+  private AshlarException revokeIfGone(AshlarException failure) {
+    if (LeaseSource.isGone(failure)) {
+      revoked.complete("it was removed, replaced or taken over");
     }
     return failure;
   }
@@ -354,32 +332,35 @@ final class SharedVolume implements BlockDevice {
   }
 
   /**
-   * Notices a detach, a takeover, growth, and another gateway's request for the lease. It asks the
-   * leader only while the volume is in use, or after a change.
+   * Notices a detach, a takeover, growth, and another attachment's request for the lease. It asks
+   * the leader only after a change.
    */
   void poll(BooleanSupplier changed) throws AshlarException, InterruptedException {
     follower.releaseIfIdle();
     AttachedVolume current = writer;
     boolean replaced = current != null && wasReplaced(current);
-    if (!used && !replaced && !pollsAgain && !changed.getAsBoolean()) {
+    if (!pollsAgain && !changed.getAsBoolean()) {
       return;
     }
-    used = false;
-    pollsAgain = true; // after a failure
-    requireAttached();
-    if (current != null && !replaced && takesTurns && isWanted()) {
-      handOver();
+    pollsAgain = false;
+    try {
+      Attachment.Standing standing = requireAttached();
+      seenLeaseEpoch = pauses.tick() ? seenLeaseEpoch : standing.leaseEpoch();
+      if (current != null && !replaced && standing.wanted()) {
+        handOver();
+      }
+      // The writer's growth causes no event, so a reader asks until it sees the requested size.
+      if (writer == null && standing.requestedBytes() > size) {
+        size = queryOnce(BlockDevice::size);
+        pollsAgain = true;
+      }
+      if (seenLeaseEpoch != standing.leaseEpoch()) {
+        pollsAgain = true;
+      }
+    } catch (AshlarException e) {
+      pollsAgain = true;
+      throw e;
     }
-    // The writer's growth causes no event, so a reader asks until it sees the requested size.
-    boolean grows = writer == null && attacher.catalog().requestedSize(inode) > size;
-    if (grows) {
-      refresh();
-    }
-    pollsAgain = grows;
-  }
-
-  private boolean isWanted() throws AshlarException {
-    return attacher.catalog().attribute(inode, Catalog.WANTED).isPresent();
   }
 
   /** Holds new changes back, releases the lease, and leaves the other gateway time to take it. */
@@ -393,7 +374,7 @@ final class SharedVolume implements BlockDevice {
           detach(current);
         }
       }
-      attacher.catalog().removeAttribute(inode, Catalog.WANTED);
+
       attacher.catalog().world.sleep(TimeUnit.MILLISECONDS.toNanos(2 * Deadline.MAX_PAUSE_MS));
     } finally {
       handingOver = false;

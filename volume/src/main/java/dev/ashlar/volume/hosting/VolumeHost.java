@@ -3,50 +3,60 @@ package dev.ashlar.volume.hosting;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.message.AttachmentRow;
+import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.volume.attachment.Attacher;
-import dev.ashlar.volume.catalog.VolumeInfo;
+import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.VolumeMemory;
 import dev.ashlar.volume.inspection.VolumeDiff;
-import dev.ashlar.volume.lease.ForcedDetach;
+import dev.ashlar.volume.lease.Attachment;
 import dev.ashlar.volume.lease.GatewayEndpoint;
-import dev.ashlar.volume.lease.VolumeIdentity;
+import dev.ashlar.volume.lease.RowAttachment;
+import dev.ashlar.volume.lease.Ticket;
 import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.previous.TokenAttachments;
 import java.net.SocketAddress;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
-import org.jspecify.annotations.Nullable;
+import java.util.function.Supplier;
 
 /**
- * The volumes that one gateway serves. Connections to a volume in the same mode share one device,
- * from the first to the last of them, and the devices share the memory. Thread-safe.
+ * The volumes that one gateway serves. Each client that may write has a device of its own, unless
+ * the volume is set to shared writing. All read-only connections to a volume share one. The devices
+ * share the memory. Thread-safe.
  */
 public final class VolumeHost {
-
   private static final long MIN_VOLUME_MEMORY_BYTES = 1 << 20;
 
   /** The extent caches take at most this fraction of the memory. */
   private static final int EXTENT_CACHE_DIVISOR = 6;
 
   private final HostedVolume.Gateway gateway;
-  private final World world;
+  private final Catalog catalog;
   private final long memoryBytes;
+  private final TokenAttachments withoutRows = new TokenAttachments();
   private volatile Attacher attacher;
 
-  /** Changed under this object's monitor. */
-  private final Map<HostedVolume.Key, HostedVolume> hosted = new ConcurrentHashMap<>();
+  // Guarded by this object's monitor.
+  private final Map<Key, HostedVolume> hosted = new HashMap<>();
+  private boolean ticking;
 
-  /** By inode: when this gateway dropped its clients. Guarded by this object's monitor. */
-  private final Map<Long, Revocation> revocations = new HashMap<>();
+  /** Connections with equal keys share a device. */
+  private sealed interface Key {
+    record Readers(long log) implements Key {}
 
-  /**
-   * @param connections how many of the dropped connections have not come back
-   */
-  private record Revocation(HostedVolume volume, long ns, AtomicInteger connections) {}
+    record Writer(long log, String client) implements Key {}
+
+    record SharingWriters(long log) implements Key {}
+
+    /** The clients of a log without a row write together, as they do at a gateway of 0.7.0. */
+    record Unconverted(long log) implements Key {}
+
+    record Mapped(Ticket ticket) implements Key {}
+  }
 
   /**
    * @param memoryBytes includes the extent cache of the volumes' client, whose limit this sets
@@ -55,13 +65,15 @@ public final class VolumeHost {
   public VolumeHost(VolumeService volumes, long memoryBytes, boolean writeThrough) {
     this.memoryBytes = memoryBytes;
     attacher = volumes.attacher();
-    world = attacher.catalog().world;
-    AshlarFileSystem fs = attacher.catalog().fs;
+    catalog = attacher.catalog();
+    AshlarFileSystem fs = catalog.fs;
     long extentBytes = memoryBytes / EXTENT_CACHE_DIVISOR;
     fs.setExtentCacheLimit(extentBytes);
     VolumeMemory memory =
         new VolumeMemory(() -> memoryBytes - Math.min(fs.extentCacheBytes(), extentBytes));
-    gateway = new HostedVolume.Gateway(volumes, memory, writeThrough, new AtomicBoolean());
+    gateway =
+        new HostedVolume.Gateway(
+            volumes, memory, writeThrough, new AtomicBoolean(), new PauseDetector(catalog.world));
   }
 
   /**
@@ -69,103 +81,107 @@ public final class VolumeHost {
    * dead predecessor there.
    */
   public void listening(SocketAddress address) {
-    attacher = attacher.as(attacher.writer().listeningAt(GatewayEndpoint.of(address)));
+    attacher = attacher.listeningAt(GatewayEndpoint.of(address));
   }
 
   /**
    * Connects a client. This takes no lease. A volume that needs salvaging is read-only.
    *
    * @param readOnly serve the volume as it was at the first of the read-only connections
-   * @param client describes the client in {@link VolumeInfo#clients}
    */
-  public VolumeConnection connect(VolumeRef name, boolean readOnly, String client)
+  public VolumeConnection connect(VolumeRef name, boolean readOnly, Client client)
       throws AshlarException {
-    long inode = attacher.catalog().get(name).inode();
-    HostedVolume.Key key = new HostedVolume.Key(inode, mode(inode, readOnly), 0, 0);
-    try {
-      return connect(name, key, client);
-    } catch (AshlarException e) {
-      if (!readOnly && e.code() == ErrorCode.DATA_LOST) {
-        return connect(name, true, client); // falls back to an earlier state, and logs that
-      }
-      throw e;
+    long log = catalog.get(name).inode();
+    if (readOnly) {
+      AttachmentRow.Terms terms = termsOf(AttachmentRow.Mode.READ);
+      return connect(
+          name,
+          log,
+          new Key.Readers(log),
+          terms,
+          client,
+          () ->
+              catalog.hasRows()
+                  ? new RowAttachment(attacher.holder(), catalog.subjectOf(log), log, terms, 0)
+                  : withoutRows.open(attacher.holder(), name, log, terms));
     }
+    // It then falls back to an earlier state, and logs that.
+    return Calls.recover(
+        () -> connectWriter(name, log, client),
+        () -> connect(name, true, client),
+        ErrorCode.DATA_LOST);
   }
 
-  private VolumeConnection connect(VolumeRef name, HostedVolume.Key key, String client)
-      throws AshlarException {
-    HostedVolume volume = join(name, key);
-    try {
-      return volume.connect(client, () -> leave(key, volume));
-    } catch (AshlarException | RuntimeException e) {
-      leave(key, volume);
-      throw e;
-    }
+  private static AttachmentRow.Terms termsOf(AttachmentRow.Mode mode) {
+    return new AttachmentRow.Terms(mode, false, 0);
   }
 
-  /**
-   * Connects a writer that then checks the {@link VolumeIdentity}, and so may write even right
-   * after a forced detach. Fails with DATA_LOST if the volume needs salvaging.
-   *
-   * @param shared hand the lease to another such writer that waits for it
-   * @param attachment the inode of a file whose removal detaches this writer; 0 for none
-   */
-  public VolumeConnection connectMapping(
-      VolumeRef name, boolean shared, long attachment, String client) throws AshlarException {
-    HostedVolume.Mode mode = shared ? HostedVolume.Mode.SHARED : HostedVolume.Mode.WRITABLE;
+  private VolumeConnection connectWriter(VolumeRef name, long log, Client client)
+      throws AshlarException {
+    Key unconverted = new Key.Unconverted(log);
+    VolumeReply.Volume volume =
+        serves(unconverted, client) ? null : catalog.awaitRow(log).orElse(null);
+    if (volume == null) {
+      AttachmentRow.Terms terms = termsOf(AttachmentRow.Mode.EXCLUSIVE);
+      return connect(
+          name,
+          log,
+          unconverted,
+          terms,
+          client,
+          () -> withoutRows.open(attacher.holder(), name, log, terms));
+    }
+    boolean shares =
+        volume.row().settings().sharedWriting()
+            && volume.fences().stream().noneMatch(fence -> fence.client().equals(client.name()));
+    AttachmentRow.Terms terms =
+        termsOf(shares ? AttachmentRow.Mode.SHARED : AttachmentRow.Mode.EXCLUSIVE);
     return connect(
         name,
-        new HostedVolume.Key(attacher.catalog().get(name).inode(), mode, attachment, 0),
-        client);
+        log,
+        shares ? new Key.SharingWriters(log) : new Key.Writer(log, client.name()),
+        terms,
+        client,
+        () -> new RowAttachment(attacher.holder(), volume.row().id(), log, terms, 0));
   }
 
-  /**
-   * Like {@link #connectMapping}, for a writer whose first change fences those with a lower claim.
-   *
-   * @param claim the number that {@code volume map --movable} has issued
-   */
-  public VolumeConnection connectMovable(VolumeRef name, long claim, long attachment, String client)
+  private synchronized boolean serves(Key key, Client client) {
+    return hosted.get(key) instanceof HostedVolume volume
+        && !volume.isRevoked()
+        && volume.serves(client);
+  }
+
+  /** Connects a mapping. One that may write fails with DATA_LOST if the volume needs salvaging. */
+  public VolumeConnection connectMapping(VolumeRef name, Ticket ticket, String address)
       throws AshlarException {
-    long inode = attacher.catalog().get(name).inode();
     return connect(
-        name, new HostedVolume.Key(inode, HostedVolume.Mode.WRITABLE, attachment, claim), client);
+        name,
+        ticket.log(),
+        new Key.Mapped(ticket),
+        ticket.terms(),
+        new Client("", address),
+        () -> ticket.resume(attacher.holder(), name));
   }
 
-  private HostedVolume.Mode mode(long inode, boolean readOnly) throws AshlarException {
-    if (readOnly) {
-      return HostedVolume.Mode.FIXED;
-    }
-    Revocation recent = recentRevocation(inode);
-    if (recent == null) {
-      return HostedVolume.Mode.WRITABLE;
-    }
-    // After a takeover, treat only as many connections as old clients as were dropped.
-    boolean expected = recent.connections.getAndDecrement() > 0;
-    return new ForcedDetach(attacher.catalog()).hasHappened(inode)
-            || (expected && recent.volume.wasDetached())
-        ? HostedVolume.Mode.DETACHED
-        : HostedVolume.Mode.WRITABLE;
-  }
-
-  private synchronized @Nullable Revocation recentRevocation(long inode) {
-    noteRevocation(
-        inode, hosted.get(new HostedVolume.Key(inode, HostedVolume.Mode.WRITABLE, 0, 0)));
-    return revocations.get(inode);
-  }
-
-  /** Call under the monitor, before the first of a revoked volume's connections leaves. */
-  private void noteRevocation(long inode, @Nullable HostedVolume volume) {
-    revocations
-        .values()
-        .removeIf(old -> world.nanoTime() - old.ns > HostedVolume.RECONNECT_WINDOW.toNanos());
-    Revocation known = revocations.get(inode);
-    if (volume != null && volume.isRevoked() && (known == null || known.volume != volume)) {
-      revocations.put(
-          inode, new Revocation(volume, world.nanoTime(), new AtomicInteger(volume.connections)));
+  private VolumeConnection connect(
+      VolumeRef name,
+      long log,
+      Key key,
+      AttachmentRow.Terms terms,
+      Client client,
+      Calls.Call<Attachment, AshlarException> attach)
+      throws AshlarException {
+    HostedVolume volume =
+        join(key, () -> new HostedVolume(gateway, attacher, name, log, terms, attach));
+    try {
+      return volume.connect(client, byClient -> leave(key, volume, byClient));
+    } catch (AshlarException | RuntimeException e) {
+      leave(key, volume, false);
+      throw e;
     }
   }
 
-  private synchronized HostedVolume join(VolumeRef name, HostedVolume.Key key)
+  private synchronized HostedVolume join(Key key, Supplier<HostedVolume> factory)
       throws AshlarException {
     HostedVolume volume = hosted.get(key);
     if (volume == null && hosted.size() >= memoryBytes / MIN_VOLUME_MEMORY_BYTES) {
@@ -176,26 +192,44 @@ public final class VolumeHost {
               + " volumes; raise its --memory or start another gateway");
     }
     if (volume == null || volume.isRevoked()) {
-      volume = new HostedVolume(gateway, attacher, name, key);
+      volume = factory.get();
       hosted.put(key, volume);
     }
-    volume.connections++;
+    volume.users++;
+    if (!ticking) {
+      ticking = true;
+      gateway.pauses().start();
+      catalog.world.startLight("volume-pauses", this::tick);
+    }
     return volume;
   }
 
-  private void leave(HostedVolume.Key key, HostedVolume volume) {
+  private void tick() {
+    try {
+      while (keepsTicking()) {
+        var _ = gateway.pauses().tick();
+        catalog.world.sleep(PauseDetector.TICK_NS);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private synchronized boolean keepsTicking() {
+    ticking = !hosted.isEmpty();
+    return ticking;
+  }
+
+  private void leave(Key key, HostedVolume volume, boolean byClient) {
     boolean last;
     synchronized (this) {
-      if (key.mode() == HostedVolume.Mode.WRITABLE) {
-        noteRevocation(key.inode(), volume);
-      }
-      last = --volume.connections == 0;
+      last = --volume.users == 0;
       if (last) {
         hosted.remove(key, volume);
       }
     }
     if (last) {
-      volume.close();
+      volume.close(byClient);
     } else {
       volume.publishClients();
     }
@@ -203,8 +237,7 @@ public final class VolumeHost {
 
   /** Like {@link VolumeService#diff}, within the memory of this gateway. */
   public VolumeDiff diff(VolumeRef before, VolumeRef after) throws AshlarException {
-    return new VolumeDiff(
-        attacher.catalog(), attacher.ioTimeout(), before, after, gateway.memory().open());
+    return new VolumeDiff(catalog, attacher.ioTimeout(), before, after, gateway.memory().open());
   }
 
   /** Whether completed writes have been dropped without a flush since the last call. */

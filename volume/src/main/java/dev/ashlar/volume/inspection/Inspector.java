@@ -6,7 +6,8 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.damage.LostPiece;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeInfo;
 import dev.ashlar.volume.catalog.VolumeRef;
@@ -17,14 +18,12 @@ import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.files.LossFinder;
 import dev.ashlar.volume.files.LossMap;
 import dev.ashlar.volume.files.PinnedLog;
-import dev.ashlar.volume.lease.ClientRegistry;
 import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.store.StoreImage;
 import dev.ashlar.volume.store.StoreRoot;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -70,7 +69,9 @@ public record Inspector(Catalog catalog) {
               snapshots,
               List.of(),
               damage,
-              null);
+              null,
+              false,
+              List.of());
       return new VolumeDetails(info, Set.of());
     }
   }
@@ -80,7 +81,7 @@ public record Inspector(Catalog catalog) {
     Attr listed = catalog.get(name);
     long inode = listed.inode();
     long version = listed.version();
-    List<MasterReply.Entry> snapshots = catalog.snapshots(name);
+    List<VolumeReply.Snapshot> snapshots = catalog.snapshots(name);
     try (PinnedLog log = catalog.pin(name, inode)) {
       Attr file = log.reader().attr();
       Footer footer;
@@ -94,8 +95,8 @@ public record Inspector(Catalog catalog) {
         return details(name, file, new DamagedLog(log).newest(), snapshots, Map.of(), damage);
       }
       LogBase base = Footer.readBase(log, footer.position());
-      VolumeSizes sizes = new VolumeSizes(catalog, name);
-      StoreRoot root = sizes.root(base);
+      VolumeSizes sizes = new VolumeSizes(catalog);
+      StoreRoot root = catalog.access(name, inode).root(base);
       if (!root.keeps(base.epoch())) {
         throw StoreImage.released();
       }
@@ -138,10 +139,12 @@ public record Inspector(Catalog catalog) {
       VolumeRef name,
       Attr file,
       @Nullable Footer footer,
-      List<MasterReply.Entry> snapshots,
+      List<VolumeReply.Snapshot> snapshots,
       Map<String, SnapshotSavings.Savings> savings,
       @Nullable String damage)
       throws AshlarException {
+    VolumeRow volume = name.isSnapshot() ? null : catalog.describe(name, file.inode());
+    VolumeUsers users = VolumeUsers.of(catalog, file.inode());
     VolumeInfo info =
         new VolumeInfo(
             name.toString(),
@@ -152,12 +155,18 @@ public record Inspector(Catalog catalog) {
             footer == null ? 0 : footer.logBlocks() * BLOCK_BYTES,
             file.policy(),
             modified(file).toString(),
-            catalog.attribute(file.inode(), Catalog.ORIGIN).orElse(null),
-            catalog.writer(file.inode()).orElse(null),
+            volume != null && volume.origin() instanceof VolumeRow.Origin origin
+                ? origin.volumeName() + "@" + origin.snapshot()
+                : null,
+            users.writer(),
             describe(snapshots, savings),
-            new ClientRegistry(catalog).clients(file.inode()),
+            users.clients(),
             damage,
-            catalog.attribute(file.inode(), Catalog.MANAGER).orElse(null));
+            volume == null || volume.settings().manager().isEmpty()
+                ? null
+                : volume.settings().manager(),
+            volume != null && volume.settings().sharedWriting(),
+            users.fenced());
     return new VolumeDetails(
         info,
         savings.entrySet().stream()
@@ -167,9 +176,9 @@ public record Inspector(Catalog catalog) {
   }
 
   private static Map<String, SnapshotSavings.Savings> savings(
-      List<MasterReply.Entry> snapshots, SnapshotSavings savings) {
+      List<VolumeReply.Snapshot> snapshots, SnapshotSavings savings) {
     Map<String, SnapshotSavings.Savings> known = new HashMap<>();
-    for (MasterReply.Entry snapshot : snapshots) {
+    for (VolumeReply.Snapshot snapshot : snapshots) {
       SnapshotSavings.Savings frees;
       try {
         frees = savings.of(snapshot);
@@ -184,28 +193,25 @@ public record Inspector(Catalog catalog) {
   }
 
   private static List<VolumeInfo.Snapshot> describe(
-      List<MasterReply.Entry> snapshots, Map<String, SnapshotSavings.Savings> savings) {
-    return snapshots.stream()
-        .sorted(Comparator.comparingLong(entry -> entry.attr().inode()))
-        .map(entry -> describe(entry, savings.get(shortName(entry))))
-        .toList();
+      List<VolumeReply.Snapshot> snapshots, Map<String, SnapshotSavings.Savings> savings) {
+    return snapshots.stream().map(entry -> describe(entry, savings.get(shortName(entry)))).toList();
   }
 
   private static VolumeInfo.Snapshot describe(
-      MasterReply.Entry snapshot, SnapshotSavings.@Nullable Savings frees) {
+      VolumeReply.Snapshot snapshot, SnapshotSavings.@Nullable Savings frees) {
     return new VolumeInfo.Snapshot(
         shortName(snapshot),
-        modified(snapshot.attr()).toString(),
+        modified(snapshot.file()).toString(),
         frees == null ? null : frees.bytes());
   }
 
   public Map<String, Instant> snapshotTimes(VolumeRef name) throws AshlarException {
     return catalog.snapshots(name).stream()
-        .collect(Collectors.toMap(Inspector::shortName, entry -> modified(entry.attr())));
+        .collect(Collectors.toMap(Inspector::shortName, entry -> modified(entry.file())));
   }
 
-  private static String shortName(MasterReply.Entry snapshot) {
-    return snapshot.name().substring(snapshot.name().indexOf('@') + 1);
+  private static String shortName(VolumeReply.Snapshot snapshot) {
+    return snapshot.row().name();
   }
 
   private static Instant modified(Attr file) {
@@ -226,7 +232,8 @@ public record Inspector(Catalog catalog) {
         name,
         log -> {
           Salvage.Report report =
-              LossMap.find(catalog.directoryWith(name), name.volume(), log, config, finder, pieces);
+              LossMap.find(
+                  catalog.access(name, log.reader().attr().inode()), log, config, finder, pieces);
           log.close();
           return report;
         });

@@ -3,17 +3,15 @@ package dev.ashlar.volume.inspection;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.LogState;
+import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
-import dev.ashlar.volume.files.BaseNotice;
 import dev.ashlar.volume.files.LogExtents;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.PinnedLog;
 import dev.ashlar.volume.files.StateFigures;
-import dev.ashlar.volume.files.StoreName;
 import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogBase;
@@ -27,12 +25,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,13 +40,13 @@ import org.slf4j.LoggerFactory;
  */
 final class SnapshotSavings {
   private static final Logger LOG = LoggerFactory.getLogger(SnapshotSavings.class);
-  private static final Comparator<MasterReply.Entry> ABSORBED_FIRST =
-      Comparator.comparing(entry -> !LogHead.isStub(entry.attr().size()));
+  private static final Comparator<VolumeReply.Snapshot> ABSORBED_FIRST =
+      Comparator.comparing(snapshot -> !LogHead.isStub(snapshot.file().size()));
 
   record Savings(long bytes, boolean estimated) {}
 
   private final Catalog catalog;
-  private final VolumeSizes sizes;
+  private final VolumeRef name;
   private final Map<Long, StoreRoot> roots = new HashMap<>();
 
   /** The bases of the absorbed snapshots and of the clones. */
@@ -73,25 +69,25 @@ final class SnapshotSavings {
       LogBase own,
       StoreRoot root,
       VolumeSizes.Usage usage,
-      List<MasterReply.Entry> snapshots)
+      List<VolumeReply.Snapshot> snapshots)
       throws AshlarException {
     this.catalog = catalog;
-    sizes = new VolumeSizes(catalog, name);
-    if (snapshots.isEmpty() || !catalog.hasStores()) {
+    this.name = name;
+    if (snapshots.isEmpty()) {
       return;
     }
     if (own.hasData()) {
       roots.put(own.store(), root);
     }
     if (own.hasStore()) {
-      addClones(name, own.store());
+      addClones(own.store());
     }
     // The absorbed ones come first, because a log without a base does not name its store.
-    for (MasterReply.Entry snapshot : snapshots.stream().sorted(ABSORBED_FIRST).toList()) {
+    for (VolumeReply.Snapshot snapshot : snapshots.stream().sorted(ABSORBED_FIRST).toList()) {
       try {
-        states.put(snapshot.attr().inode(), read(snapshot.attr()));
+        states.put(snapshot.file().inode(), read(snapshot));
       } catch (AshlarException e) {
-        LOG.debug("Cannot read the figures of {}: {}", snapshot.name(), e.getMessage());
+        LOG.debug("Cannot read the figures of {}: {}", snapshot.row().name(), e.getMessage());
       }
     }
     states.put(
@@ -99,69 +95,55 @@ final class SnapshotSavings {
         StateFigures.ofLog(
             own,
             last.position() + 1,
-            own.hasData() ? root : rootOf(own),
+            own.hasData() ? root : anyRoot(),
             usage.exact() ? OptionalLong.of(usage.usedBlocks()) : OptionalLong.empty(),
             usage.changedBlocks()));
     states.values().forEach(state -> epochs.add(state.epoch()));
   }
 
   /** The base of a clone that has not been written is that of its snapshot. */
-  private void addClones(VolumeRef name, long store) throws AshlarException {
-    List<MasterReply.Entry> entries = catalog.entries("");
-    Set<String> family =
-        entries.stream()
-            .flatMap(entry -> StoreName.parse(entry.name()).stream())
-            .filter(file -> file.store() == store && !file.volume().equals(name.volume()))
-            .map(StoreName::volume)
-            .collect(Collectors.toSet());
-    hasClones = !family.isEmpty();
-    for (MasterReply.Entry entry : entries) {
-      long inode = entry.attr().inode();
-      if (family.contains(entry.name())) {
-        Calls.unlessMissing(
-            inode,
-            () ->
-                BaseNotice.read(catalog.fs, inode)
-                    .ifPresent(notice -> allBases.add(notice.base())));
+  private void addClones(long store) throws AshlarException {
+    for (VolumeReply.Volume volume : catalog.rows().volumes()) {
+      LogState.Base base = volume.row().content().newest();
+      if (base.store() == store && !VolumeRef.of(volume.row()).equals(name)) {
+        hasClones = true;
+        allBases.add(LogBase.of(base));
       }
     }
   }
 
-  private StateFigures read(Attr snapshot) throws AshlarException {
-    Optional<BaseNotice> notice =
-        LogHead.isStub(snapshot.size())
-            ? BaseNotice.read(catalog.fs, snapshot.inode())
-            : Optional.empty();
-    if (notice.isPresent()) {
-      return absorbed(notice.get().base());
+  private StateFigures read(VolumeReply.Snapshot snapshot) throws AshlarException {
+    long inode = snapshot.file().inode();
+    if (snapshot.file().size() == 0) {
+      return absorbed(LogBase.of(snapshot.row().content().newest()), inode);
     }
-    try (PinnedLog log = new PinnedLog(catalog.fs, catalog.world, snapshot.inode())) {
+    try (PinnedLog log = catalog.pin(name, inode)) {
       LogBase base = LogHead.read(log).base();
       if (LogHead.isStub(log.size())) {
-        return absorbed(base);
+        return absorbed(base, inode);
       }
       OptionalLong used =
           base.hasData()
               ? OptionalLong.empty()
               : OptionalLong.of(Footer.readLast(log).mappedBlocks());
       return StateFigures.ofLog(
-          base, log.size() / BLOCK_BYTES, rootOf(base), used, OptionalLong.empty());
+          base, log.size() / BLOCK_BYTES, rootOf(base, inode), used, OptionalLong.empty());
     }
   }
 
-  private StateFigures absorbed(LogBase base) throws AshlarException {
+  private StateFigures absorbed(LogBase base, long snapshot) throws AshlarException {
     allBases.add(base);
-    return StateFigures.ofEpoch(base, rootOf(base));
+    return StateFigures.ofEpoch(base, rootOf(base, snapshot));
   }
 
   /** A root that has the epoch of a base. The job may have added that since the last reading. */
-  private StoreRoot rootOf(LogBase base) throws AshlarException {
+  private StoreRoot rootOf(LogBase base, long snapshot) throws AshlarException {
     if (!base.hasData()) {
-      return roots.values().stream().findFirst().orElseGet(StoreRoot::new);
+      return anyRoot();
     }
     StoreRoot root = roots.get(base.store());
     if (root == null || !root.keeps(base.epoch())) {
-      root = sizes.root(base);
+      root = catalog.access(name, snapshot).root(base);
       roots.put(base.store(), root);
     }
     if (!root.keeps(base.epoch())) {
@@ -170,11 +152,15 @@ final class SnapshotSavings {
     return root;
   }
 
-  Savings of(MasterReply.Entry snapshot) throws AshlarException {
-    long inode = snapshot.attr().inode();
+  private StoreRoot anyRoot() {
+    return roots.values().stream().findFirst().orElseGet(StoreRoot::new);
+  }
+
+  Savings of(VolumeReply.Snapshot snapshot) throws AshlarException {
+    long inode = snapshot.file().inode();
     StateFigures state = states.get(inode);
     if (state == null) {
-      return new Savings(unsharedBytes(snapshot.attr()), true);
+      return new Savings(unsharedBytes(snapshot.file()), true);
     }
     StateFigures next = Objects.requireNonNull(states.higherEntry(inode)).getValue();
     boolean absorbed = state.logBlocks() == 0;
@@ -203,8 +189,8 @@ final class SnapshotSavings {
    * Whether a sweep has compared a snapshot with the next state. Its count is too low while an
    * earlier base of the volume lies between them. With clones, such an epoch may be one of theirs.
    */
-  private boolean isCounted(StateFigures state, StateFigures next) throws AshlarException {
-    StoreRoot root = rootOf(state.base());
+  private boolean isCounted(StateFigures state, StateFigures next) {
+    StoreRoot root = roots.getOrDefault(state.base().store(), anyRoot());
     return state.isCounted()
         && next.isCounted()
         && (hasClones

@@ -10,16 +10,16 @@ import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.volume.catalog.AbsorptionWait;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.MapComparison;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.engine.VolumeMemory;
-import dev.ashlar.volume.files.AbsorptionWait;
+import dev.ashlar.volume.files.Bases;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.PinnedLog;
-import dev.ashlar.volume.files.StoreName;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.store.StoreRoot;
 import java.nio.ByteBuffer;
@@ -105,8 +105,8 @@ public final class VolumeDiff implements AutoCloseable {
     if (exact.isEmpty()) {
       AtomicReference<Optional<MapComparison>> later = new AtomicReference<>(exact);
       var _ =
-          new AbsorptionWait(catalog.volumeDirectory(), after.volume())
-              .until(() -> {
+          new AbsorptionWait(catalog, catalog.get(after).inode())
+              .briefly(() -> {
                 later.set(tryCompare(before, after));
                 return later.get().isPresent();
               });
@@ -131,7 +131,6 @@ public final class VolumeDiff implements AutoCloseable {
   /** The earlier state, or the log that it was absorbed from; empty if neither is of use yet. */
   private Optional<State> comparable(State earlier, State later) throws AshlarException {
     if (earlier.base().hasSameContent(later.base())
-        || !catalog.hasStores()
         || !earlier.name.isSnapshot()
         || SnapshotIds.isFrozen(earlier.file.inode())) {
       return Optional.of(earlier);
@@ -139,39 +138,46 @@ public final class VolumeDiff implements AutoCloseable {
     if (!earlier.isStub()) {
       return Optional.empty();
     }
-    StoreRoot root = new VolumeSizes(catalog, earlier.name).root(earlier.base());
+    StoreRoot root = catalog.access(earlier.name, earlier.file.inode()).root(earlier.base());
     for (StoreRoot.AbsorbedLog log :
         later.isStub() ? List.<StoreRoot.AbsorbedLog>of() : root.logs()) {
       if (log.epoch().equals(earlier.base().epoch())
           && log.blocks() <= later.file.size() / BLOCK_BYTES
           && log.baseLike(later.base()).isPresent()) {
         return log.bases().getFirst().epoch().equals(later.base().epoch())
-            ? absorbedFrom(earlier, log)
+            ? absorbedFrom(earlier, log, later)
             : Optional.empty();
       }
     }
     // The job drops the log that is needed here as soon as the later one has a new base.
     boolean overtaken =
         !later.isStub()
-            && !LogHead.read(catalog.fs, catalog.world, later.file.inode())
+            && !LogHead.read(catalog.access(later.name, later.file.inode()))
                 .base()
                 .equals(later.base());
     return overtaken ? Optional.empty() : Optional.of(earlier);
   }
 
-  private Optional<State> absorbedFrom(State stub, StoreRoot.AbsorbedLog absorbed)
+  /** That log has the base of the later state, and so reaches the store in the same way. */
+  private Optional<State> absorbedFrom(State stub, StoreRoot.AbsorbedLog absorbed, State later)
       throws AshlarException {
-    StoreName name =
-        new StoreName(
-            stub.name.volume(), StoreName.Kind.LOG, stub.base().store(), absorbed.token());
+    Attr file =
+        catalog
+            .access(stub.name, stub.file.inode())
+            .frozenLog(stub.base().store(), absorbed.token())
+            .orElse(null);
     PinnedLog log =
-        Calls.orNull(
-            () ->
-                catalog.pin(
-                    stub.name,
-                    catalog.fs.lookup(catalog.volumeDirectory().inode(), name.toString()).inode()),
-            ErrorCode.NOT_FOUND,
-            ErrorCode.PERMISSION);
+        file == null
+            ? null
+            : Calls.orNull(
+                () ->
+                    new PinnedLog(
+                        catalog.fs,
+                        catalog.world,
+                        file.inode(),
+                        new Bases(catalog.access(later.name, later.file.inode()), false)),
+                ErrorCode.NOT_FOUND,
+                ErrorCode.PERMISSION);
     if (log == null) {
       return Optional.empty();
     }

@@ -4,13 +4,10 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.catalog.Catalog;
-import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.PinnedLog;
-import dev.ashlar.volume.files.PinnedStore;
-import dev.ashlar.volume.files.VolumeDirectory;
 import dev.ashlar.volume.log.BaseImage;
 import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogBase;
@@ -23,7 +20,7 @@ import java.util.OptionalLong;
  * Computes how many blocks a volume uses. They lie partly in the volume's log, and partly in the
  * store that it shares with its snapshots.
  */
-record VolumeSizes(Catalog catalog, VolumeRef name) {
+record VolumeSizes(Catalog catalog) {
   /** The overlap of a longer log with its base is not looked up. The job soon absorbs it. */
   private static final long MAX_EXAMINED_BLOCKS = 16_384;
 
@@ -36,15 +33,6 @@ record VolumeSizes(Catalog catalog, VolumeRef name) {
    * @param changedBlocks the blocks in which the log differs from its base, if they were looked up
    */
   record Usage(long usedBlocks, boolean exact, OptionalLong changedBlocks) {}
-
-  /** The root of the store of a base; an empty one if the base has no data. */
-  StoreRoot root(LogBase base) throws AshlarException {
-    if (!base.hasData()) {
-      return new StoreRoot();
-    }
-    VolumeDirectory directory = catalog.directoryWith(name);
-    return PinnedStore.readRoot(directory, directory.links(name.volume(), base.store()));
-  }
 
   Usage usage(PinnedLog log, Footer last, LogBase base, StoreRoot root) throws AshlarException {
     long inBase = root.state(base.epoch()).mappedBlocks();

@@ -3,14 +3,12 @@ package dev.ashlar.volume.keeper;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
-import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.volume.files.BaseNotice;
-import dev.ashlar.volume.files.StoreName;
+import dev.ashlar.protocol.message.LogState;
+import dev.ashlar.protocol.message.StoreCommand;
+import dev.ashlar.protocol.message.StoreFileRow;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
@@ -18,6 +16,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -45,7 +44,7 @@ final class Absorber {
   private @Nullable LogImport running;
 
   /** The volume of the last log. The volumes take turns. */
-  private String lastVolume = "";
+  private long lastVolume;
 
   /**
    * @param heads the volumes of the store, which the caller keeps up to date
@@ -72,18 +71,14 @@ final class Absorber {
     return !frozen.isEmpty();
   }
 
-  /** The files that the store's root does not list yet. */
-  Set<StoreName> waitingFiles() {
-    return frozen.values().stream().map(FrozenLog::name).collect(Collectors.toSet());
+  /** The tokens of the frozen logs that the store's root does not list yet. */
+  Set<Long> waitingFiles() {
+    return frozen.values().stream().map(FrozenLog::token).collect(Collectors.toSet());
   }
 
-  /** Drops the copies of the volumes that have left the store. */
+  /** Gives up the copies of the volumes that have left the store, which makes them garbage. */
   void followVolumes() {
-    for (Inventory.Log log : List.copyOf(frozen.keySet())) {
-      if (!heads.containsKey(log)) {
-        Objects.requireNonNull(frozen.remove(log)).discard();
-      }
-    }
+    frozen.keySet().retainAll(heads.keySet());
   }
 
   /**
@@ -106,39 +101,47 @@ final class Absorber {
 
   private LogImport begin(Inventory.Log log) throws AshlarException {
     OpenStore open = handle.open();
-    lastVolume = log.volume;
-    Attr head = Objects.requireNonNull(inventory.head(log.volume)).file;
-    return new LogImport(inventory.directory(), open, log, head, frozen.remove(log));
+    lastVolume = log.volumeId();
+    return new LogImport(inventory.catalog, open, log, frozen.remove(log));
   }
 
   /** Freezes the volumes that are due, and returns the logs that can be absorbed now. */
   private List<Inventory.Log> plan(double freeShare) throws AshlarException {
-    StoreReferences needs = handle.needs();
-    Set<String> compared =
-        needs.neededLogs().values().stream().map(StoreName::volume).collect(Collectors.toSet());
-    List<String> volumes = new ArrayList<>(needs.members());
+    Set<Long> compared =
+        handle.needs().neededLogs().values().stream()
+            .map(StoreFileRow::volume)
+            .collect(Collectors.toSet());
+    Map<Long, List<Inventory.Log>> byVolume =
+        inventory.logsOf(id).stream()
+            .collect(
+                Collectors.groupingBy(Inventory.Log::volumeId, TreeMap::new, Collectors.toList()));
+    List<Long> volumes = new ArrayList<>(byVolume.keySet());
     Collections.rotate(volumes, -1 - volumes.indexOf(lastVolume));
+
     List<Inventory.Log> due = new ArrayList<>();
-    for (String volume : volumes) {
-      Inventory.Log own = inventory.head(volume);
-      if (own == null || !inventory.storesOf(volume).contains(id)) {
-        continue;
+    for (long volume : volumes) {
+      Inventory.Log own = Objects.requireNonNull(inventory.head(volume));
+      List<Inventory.Log> snapshots = new ArrayList<>();
+      for (Inventory.Log log : Objects.requireNonNull(byVolume.get(volume))) {
+        if (log.isSnapshot && !inventory.isFailing(log) && !settle(log)) {
+          snapshots.add(log);
+        }
       }
-      WritableLog head = heads.get(own);
-      boolean prepared = head != null && head.isPrepared(id);
-      List<Inventory.Log> snapshots = waitingSnapshots(needs, own, prepared);
       FrozenLog copy = frozen.get(own);
       if (copy != null) {
-        snapshots.stream().filter(log -> log.file.size() <= copy.bytes()).forEach(due::add);
+        snapshots.stream()
+            .filter(log -> log.file.inode() < copy.inode().number())
+            .forEach(due::add);
         due.add(own);
         continue;
       }
       due.addAll(snapshots);
+      WritableLog head = heads.get(own);
       if (head != null
-          && prepared
-          && !head.isBehind()
+          && head.isReady()
           && !inventory.isFailing(own)
-          && ((!snapshots.isEmpty() && head.hasGrown())
+          && head.hasGrown()
+          && (!snapshots.isEmpty()
               || compared.contains(volume)
               || head.hasBacklog(handle.root().storedBytes() / heads.size(), freeShare))) {
         freeze(own);
@@ -147,20 +150,42 @@ final class Absorber {
     return due;
   }
 
-  /** The snapshots of a volume that are to be absorbed, shortest first. */
-  private List<Inventory.Log> waitingSnapshots(
-      StoreReferences needs, Inventory.Log own, boolean prepared) {
-    return inventory.logsOf(own.volume).stream()
-        .filter(log -> log.isUnabsorbedSnapshot() && needs.covers(log) && !inventory.isFailing(log))
-        .filter(log -> prepared || log.base().hasData() || own.base().hasData())
-        .sorted(Comparator.comparingLong(log -> log.file.size()))
-        .toList();
+  /**
+   * Empties the file of a snapshot that adds nothing to a state of the store. Returns false if it
+   * has to be absorbed.
+   */
+  private boolean settle(Inventory.Log snapshot) throws AshlarException {
+    LogState content = snapshot.content;
+    long inode = snapshot.file.inode();
+    if (snapshot.file.size() == 0) {
+      var _ = tell(new StoreCommand.ConfirmBase(inode, content.newest()));
+    } else if (snapshot.file.size() == content.absorbedBytes() && !content.baseUnknown()) {
+      LogState.Base base =
+          new LogState.Base(id, content.newest().epoch(), content.newest().floor());
+      var _ =
+          tell(
+              new StoreCommand.AnnounceBase(
+                  handle.open().files.authority(),
+                  inode,
+                  content.base(),
+                  base,
+                  content.volumeBytes(),
+                  content.absorbedBytes()));
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  /** Returns false if the log has been removed or replaced. */
+  private boolean tell(StoreCommand command) throws AshlarException {
+    return inventory.catalog.fs.guard().attempt(() -> inventory.catalog.run(command));
   }
 
   private void freeze(Inventory.Log own) throws AshlarException {
-    var _ = handle.open(); // the lease keeps a second job away
+    OpenStore open = handle.open();
     try {
-      frozen.put(own, FrozenLog.of(inventory.directory(), id, own));
+      frozen.put(own, open.freeze(own.file.inode()));
     } catch (AshlarException e) {
       if (Failures.isRace(e)) {
         throw e;
@@ -171,7 +196,7 @@ final class Absorber {
 
   private void step(LogImport current) throws AshlarException {
     Inventory.Log log = current.source;
-    Optional<BaseNotice> result;
+    Optional<StoreCommand.AnnounceBase> result;
     try {
       result = current.step();
     } catch (AshlarException | RuntimeException e) {
@@ -197,18 +222,8 @@ final class Absorber {
       return;
     }
     log.failure = null;
-    WritableLog head = heads.get(log);
-    if (head != null) {
-      head.noteAbsorbed(result.get());
-    } else if (log.role == Inventory.Role.SNAPSHOT) {
-      try {
-        Calls.unlessMissing(log.file.inode(), () -> current.replaceSnapshot(result.get()));
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.INVALID) {
-          throw e;
-        }
-        inventory.fail(log, e); // it has a hard link or a writer
-      }
+    if (tell(result.get()) && heads.get(log) instanceof WritableLog head) {
+      head.noteAnnounced();
     }
     running = null;
     current.close();
@@ -221,7 +236,7 @@ final class Absorber {
       running.close();
       running = null;
     }
-    frozen.values().forEach(FrozenLog::discard);
+
     frozen.clear();
   }
 }

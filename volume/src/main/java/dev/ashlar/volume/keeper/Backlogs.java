@@ -2,21 +2,25 @@ package dev.ashlar.volume.keeper;
 
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.MonitorRequest.VolumeBacklog;
-import dev.ashlar.volume.files.BaseNotice.Pressure;
+import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.protocol.message.VolumeUse;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 
 /**
  * Tracks how far the volume-cleaner job is behind with freeing space in the store of each volume,
  * for the cluster's health report. For one thread.
  */
 final class Backlogs {
-  private record Since(Pressure pressure, long atNs) {}
+  private record Since(VolumeUse.Pressure pressure, long atNs) {}
 
   private final LongSupplier clockNs;
 
@@ -27,7 +31,7 @@ final class Backlogs {
     this.clockNs = clockNs;
   }
 
-  void record(long store, Pressure pressure) {
+  void record(long store, VolumeUse.Pressure pressure) {
     Since last = stores.get(store);
     if (last == null || last.pressure != pressure) {
       stores.put(store, new Since(pressure, clockNs.getAsLong()));
@@ -42,33 +46,30 @@ final class Backlogs {
     stores.keySet().retainAll(present);
   }
 
-  /** The volumes that wait for the job. One whose writer has yet to convert its log does not. */
+  /** The volumes that wait for the job. */
   List<VolumeBacklog> list(Inventory inventory) {
     List<VolumeBacklog> backlogs = new ArrayList<>();
-    for (String volume : inventory.volumes()) {
-      Inventory.Log head = inventory.head(volume);
-      Since state = head == null ? null : stores.get(head.base().store());
-      if (head == null
-          || state == null
-          || !inventory.storesOf(volume).contains(head.base().store())) {
-        continue;
-      }
-      List<Inventory.Log> waiting =
-          inventory.logsOf(volume).stream()
-              .filter(log -> log.isUnabsorbedSnapshot() && log.failure == null)
-              .filter(log -> !log.base().hasData() || stores.containsKey(log.base().store()))
-              .toList();
-      if (state.pressure != Pressure.NONE || !waiting.isEmpty()) {
-        backlogs.add(
-            new VolumeBacklog(
-                volume,
-                Policy.parse(head.file.policy()).ssd(),
-                state.pressure != Pressure.NONE,
-                state.pressure == Pressure.OVERLOADED ? ageMs(state.atNs) : 0,
-                waiting.size(),
-                waiting.stream().mapToLong(log -> ageMs(log.grewNs)).max().orElse(0)));
-      }
-    }
+    stores.forEach((store, state) ->
+        inventory.logsOf(store).stream()
+            .filter(log -> log.volume.row().state() == VolumeRow.State.LIVE)
+            .collect(
+                Collectors.groupingBy(Inventory.Log::volumeId, TreeMap::new, Collectors.toList()))
+            .values()
+            .forEach(logs -> {
+              VolumeReply.Volume volume = logs.getFirst().volume;
+              List<Inventory.Log> waiting =
+                  logs.stream().filter(log -> log.isSnapshot && log.failure == null).toList();
+              if (state.pressure != VolumeUse.Pressure.NONE || !waiting.isEmpty()) {
+                backlogs.add(
+                    new VolumeBacklog(
+                        volume.row().name(),
+                        Policy.parse(volume.log().policy()).ssd(),
+                        state.pressure != VolumeUse.Pressure.NONE,
+                        state.pressure == VolumeUse.Pressure.OVERLOADED ? ageMs(state.atNs) : 0,
+                        waiting.size(),
+                        waiting.stream().mapToLong(log -> ageMs(log.grewNs)).max().orElse(0)));
+              }
+            }));
     return backlogs;
   }
 

@@ -1,87 +1,46 @@
 package dev.ashlar.volume.keeper;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.files.StoreName;
-import dev.ashlar.volume.files.VolumeDirectory;
-import dev.ashlar.volume.log.Epoch;
-import dev.ashlar.volume.store.Store;
+import dev.ashlar.protocol.message.StoreFileRow;
+import dev.ashlar.protocol.message.VolumeReply;
 import java.util.List;
 import java.util.Set;
 
 /**
- * Removes the parts of a volume's store that nothing refers to any more: the {@link FrozenLog}
- * copies, epochs (states of a volume), lanes (data files), and the hard links through which a
- * volume reaches the store's files.
+ * Removes the parts of a volume's store that nothing refers to any more: {@link FrozenLog} copies,
+ * epochs (states of a volume) and lanes (data files).
  */
-record GarbageCollector(long id, Inventory inventory, StoreHandle handle, Sweeper sweeper) {
-  enum Result {
-    DONE,
-    /** The directory kept changing. The round can go on, and the next should follow soon. */
-    POSTPONED,
-    /** The store is closed, and the round cannot go on with its listing. */
-    LINKS_REMOVED
-  }
-
+record GarbageCollector(StoreHandle handle, Sweeper sweeper) {
   /**
    * Call while no log is being absorbed.
    *
-   * @param announced the epochs that writers have been told to take
-   * @param waiting frozen logs that are still to be absorbed
+   * @param waiting the tokens of frozen logs that are still to be absorbed
    */
-  Result run(Set<Epoch> announced, Set<StoreName> waiting) throws AshlarException {
-    if (garbage(announced, waiting).isEmpty()) {
-      return Result.DONE;
+  void run(Set<Long> waiting) throws AshlarException {
+    if (handle.needs().garbage(handle.listed(), waiting).isEmpty()) {
+      return;
     }
-    // The lease of the index keeps a second job, whose files would look like garbage, away.
-    Store store = handle.hasRoot() ? handle.open().store : null;
-    boolean confirmed = inventory.confirm(id);
-    if (inventory.links(id).isEmpty()) {
-      handle.close();
-      return Result.LINKS_REMOVED;
-    }
-    if (!confirmed) {
-      handle.updateLogs(Set.of());
-      return Result.POSTPONED;
-    }
-    StoreReferences.Garbage garbage = garbage(announced, waiting);
-    GarbageCheck check = check();
-    check.requireUnused(garbage.epochs(), announced);
-    check.requireUnused(garbage.files());
-    List<StoreName> links = garbage.files().stream().filter(StoreName::isLinked).toList();
-    if (store != null
-        && (!links.isEmpty() || !garbage.epochs().isEmpty() || !garbage.logs().isEmpty())) {
-      garbage.logs().forEach(store::removeLog);
-      store.release(garbage.epochs());
-      store.commit(); // also shows that this job still had the lease when it listed the directory
+    // Only a listing under the lease counts, because another job may have announced an epoch since
+    // the round began.
+    OpenStore open = handle.open();
+    VolumeReply.Store present = open.list();
+    StoreReferences.Garbage garbage = handle.needs().garbage(present, waiting);
+    // A running sweep may have copies in a lane that the last commit does not count.
+    List<StoreFileRow> files =
+        garbage.files().stream()
+            .filter(file -> file.kind() == StoreFileRow.Kind.LOG || !sweeper.isRunning())
+            .toList();
+    if (!garbage.epochs().isEmpty() || !garbage.logs().isEmpty()) {
+      garbage.logs().forEach(open.store::removeLog);
+      open.store.release(garbage.epochs());
+      open.store.commit();
       sweeper.noteChange();
     }
-    int unlinked = inventory.directory().unlinkIfUnchanged(inventory.version(), links);
-    for (StoreName name : garbage.files()) {
-      if (!name.isLinked()) {
-        inventory.directory().unlink(name);
-      }
+    for (StoreFileRow file : files) {
+      open.remove(file.inode());
     }
-    if (unlinked > 0) {
+    if (files.stream().anyMatch(file -> file.kind() == StoreFileRow.Kind.LANE)) {
       handle.close();
-      return Result.LINKS_REMOVED;
     }
-    handle.updateLogs(garbage.files());
-    return links.isEmpty() ? Result.DONE : Result.POSTPONED;
-  }
-
-  private StoreReferences.Garbage garbage(Set<Epoch> announced, Set<StoreName> waiting) {
-    StoreReferences.Garbage garbage = handle.needs().garbage(announced, handle.hasRoot());
-    garbage.files().removeAll(waiting);
-    return garbage;
-  }
-
-  private GarbageCheck check() {
-    List<GarbageCheck.User> users =
-        inventory.logs().stream()
-            .filter(log -> log.base().hasData() && log.base().store() == id)
-            .map(log -> new GarbageCheck.User(log.name, log.volume, log.base().epoch()))
-            .toList();
-    List<StoreName> links = inventory.links(id).stream().map(VolumeDirectory.Link::name).toList();
-    return new GarbageCheck(users, links, handle.root()::hasLane);
   }
 }

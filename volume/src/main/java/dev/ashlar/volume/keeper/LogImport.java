@@ -2,18 +2,16 @@ package dev.ashlar.volume.keeper;
 
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
-import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.diff.ChangedRanges;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.StoreCommand;
+import dev.ashlar.protocol.message.StoreFileRow;
+import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
-import dev.ashlar.volume.files.BaseNotice;
 import dev.ashlar.volume.files.Inode;
 import dev.ashlar.volume.files.PinnedLog;
-import dev.ashlar.volume.files.StoreName;
-import dev.ashlar.volume.files.VolumeDirectory;
 import dev.ashlar.volume.log.BaseImage;
 import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.LogBase;
@@ -48,13 +46,9 @@ final class LogImport implements AutoCloseable {
 
   final Inventory.Log source;
 
-  private final VolumeDirectory directory;
+  private final Catalog catalog;
   private final OpenStore open;
 
-  /** The log of the volume, from the listing that had the source. */
-  private final Attr head;
-
-  private final long sourceVersion;
   private final List<PinnedLog> pinned = new ArrayList<>();
   private @Nullable FrozenLog copy;
   private @Nullable Work work;
@@ -68,27 +62,21 @@ final class LogImport implements AutoCloseable {
       StoreRoot.@Nullable AbsorbedLog predecessor) {}
 
   /**
-   * @param head the log of the source's volume
    * @param copy an earlier state of the log, which this takes over; null for the present one
    */
-  LogImport(
-      VolumeDirectory directory,
-      OpenStore open,
-      Inventory.Log source,
-      Attr head,
-      @Nullable FrozenLog copy) {
-    this.directory = directory;
-    this.head = head;
+  LogImport(Catalog catalog, OpenStore open, Inventory.Log source, @Nullable FrozenLog copy) {
+    this.catalog = catalog;
     this.open = open;
     this.source = source;
-
     this.copy = copy;
-    sourceVersion = source.file.version();
   }
 
-  /** Returns empty while there is more to do, and then the log's new base, which is committed. */
-  Optional<BaseNotice> step() throws AshlarException {
-    FrozenLog frozen = copy == null ? FrozenLog.of(directory, open.id, source) : copy;
+  /**
+   * Returns empty while there is more to do, and then the command that names the log's new base,
+   * which is committed.
+   */
+  Optional<StoreCommand.AnnounceBase> step() throws AshlarException {
+    FrozenLog frozen = copy == null ? open.freeze(source.file.inode()) : copy;
     copy = frozen;
     Work current = work == null ? begin(frozen.inode()) : work;
     work = current;
@@ -102,18 +90,18 @@ final class LogImport implements AutoCloseable {
         before != null && before.epoch().equals(epoch) && before.blocks() == log.blocks();
     if (!epoch.equals(log.base().epoch()) && !known) {
       mayBeRecorded = true;
-      open.store.addLog(
-          frozen.name().number(), epoch, log, current.delta.onlyAdds() ? before : null);
+      open.store.addLog(frozen.token(), epoch, log, current.delta.onlyAdds() ? before : null);
       open.store.commit();
-      open.noteLog(frozen.name(), pinned.getFirst().reader().attr());
     }
     open.store.requireCommitted(epoch);
     return Optional.of(
-        new BaseNotice(
-            new LogBase(open.id, epoch, log.blocks()),
-            log.base().epoch(),
+        new StoreCommand.AnnounceBase(
+            open.files.authority(),
+            source.file.inode(),
+            log.base().toRow(),
+            new LogBase(open.id, epoch, log.blocks()).toRow(),
             current.volume.size(),
-            BaseNotice.Pressure.NONE));
+            frozen.bytes()));
   }
 
   /** Whether it may have changed the store. */
@@ -124,13 +112,17 @@ final class LogImport implements AutoCloseable {
   private Work begin(Inode inode) throws AshlarException {
     Volume volume = openLog(inode.number());
     LogLayer log = volume.layering();
-    boolean recordsTrims = source.role == Inventory.Role.SNAPSHOT || log.base().store() == open.id;
-    if (!recordsTrims || (log.base().hasData() && log.base().store() != open.id)) {
-      throw new AshlarException(ErrorCode.CONFLICT, "Its log was replaced");
+    // A volume must record its trims. Its writer could also name the state of another volume.
+    LogBase base = log.base();
+    if (!(source.isSnapshot
+        ? source.content.permits(base.store(), base.epoch().id())
+        : base.equals(source.base()) && base.store() == open.id)) {
+      throw new AshlarException(
+          ErrorCode.INVALID, "Its log has a base that the masters have not given it");
     }
     StoreRoot.AbsorbedLog before = null;
     for (StoreRoot.AbsorbedLog each : open.store.root().logs()) {
-      if (open.logFile(source.volume, each) != null
+      if (open.logFile(source.volumeId(), each) != null
           && each.blocks() <= log.blocks()
           && each.baseLike(log.base()).isPresent()
           && (before == null || each.blocks() >= before.blocks())) {
@@ -143,19 +135,19 @@ final class LogImport implements AutoCloseable {
   }
 
   private Volume openLog(long inode) throws AshlarException {
-    PinnedLog file =
-        new PinnedLog(directory.fs(), directory.world(), inode, (_, _) -> BaseImage.EMPTY);
+    PinnedLog file = new PinnedLog(catalog.fs, catalog.world, inode, (_, _) -> BaseImage.EMPTY);
     pinned.add(file);
     return Volume.openReadOnly(
-        file, VolumeConfig.offline(directory.world(), MEMORY_BYTES), MAX_REPLAY_BYTES);
+        file, VolumeConfig.offline(catalog.world, MEMORY_BYTES), MAX_REPLAY_BYTES);
   }
 
   private LogDelta.Predecessor predecessor(StoreRoot.AbsorbedLog before, LogLayer log)
       throws AshlarException {
-    Volume earlier = openLog(Objects.requireNonNull(open.logFile(source.volume, before)).inode());
+    Volume earlier =
+        openLog(Objects.requireNonNull(open.logFile(source.volumeId(), before)).inode());
     ChangedRanges ranges =
         new ChangedRanges(
-            directory.fs(), pinned.getFirst().reader().attr(), pinned.getLast().reader().attr());
+            catalog.fs, pinned.getFirst().reader().attr(), pinned.getLast().reader().attr());
     // The earlier log does not need its holes, but the later one may have data there.
     RangeSet conflicts = RangeSet.of(before.blocks(), Long.MAX_VALUE);
     for (ChangedRanges.Range range = ranges.next(); range != null; range = ranges.next()) {
@@ -167,9 +159,7 @@ final class LogImport implements AutoCloseable {
     return new LogDelta.Predecessor(earlier.layering(), before.epoch(), floor, conflicts);
   }
 
-  /**
-   * The lane of the volume. One that another volume links gets no new data, which it could read.
-   */
+  /** The lane of the volume. */
   private final class Lane implements Absorption.Target {
     private final Inode log;
 
@@ -185,34 +175,22 @@ final class LogImport implements AutoCloseable {
       return lane;
     }
 
+    /**
+     * A lane that a clone still links for a gateway of 0.7.0 gets no new data, which that could
+     * read.
+     */
     private int findOrCreate() throws AshlarException {
-      AshlarFileSystem fs = directory.fs();
+      int ownLinks = source.volume.use().previousRelease() ? 2 : 1;
       OptionalInt oldest =
-          directory.links(source.volume, open.id).stream()
-              .filter(link -> link.name().kind() == StoreName.Kind.DATA && link.file().links() == 1)
-              .mapToInt(link -> (int) link.name().number())
-              .filter(each -> open.store.root().hasLane(each) && open.files.lanes().contains(each))
+          open.listed().stream()
+              .filter(file ->
+                  file.row().kind() == StoreFileRow.Kind.LANE
+                      && file.row().volume() == source.volumeId()
+                      && file.file().links() <= ownLinks)
+              .mapToInt(file -> (int) file.row().number())
+              .filter(open.store.root()::hasLane)
               .min();
-      if (oldest.isPresent()) {
-        requireSameVolume();
-        return oldest.getAsInt();
-      }
-      int number = open.store.newLane();
-      StoreName name = new StoreName(source.volume, StoreName.Kind.DATA, open.id, number);
-
-      Attr file = fs.mknod(directory.inode(), name.toString(), 0600, source.file.policy());
-      open.files.addLane(number, file);
-      // A rename moves the volume before it lists the other files, so it would include the lane.
-      requireSameVolume();
-      StorePolicies.copyOwner(fs, head, file);
-      return number;
-    }
-
-    /** Lanes are found by the volume's name, which another volume may have got meanwhile. */
-    private void requireSameVolume() throws AshlarException {
-      if (directory.fs().lookup(directory.inode(), source.volume).inode() != head.inode()) {
-        throw new AshlarException(ErrorCode.CONFLICT, "It was renamed or replaced");
-      }
+      return oldest.isPresent() ? oldest.getAsInt() : open.addLane(source.volumeId());
     }
 
     @Override
@@ -221,17 +199,11 @@ final class LogImport implements AutoCloseable {
     }
   }
 
-  /** Gives the snapshot an empty log over its epoch. */
-  void replaceSnapshot(BaseNotice absorbed) throws AshlarException {
-    new SnapshotStub(directory, source, open.id)
-        .write(absorbed.base().epoch(), absorbed.volumeBytes(), sourceVersion);
-  }
-
   @Override
   public void close() {
     pinned.forEach(PinnedLog::close);
     if (copy != null && !mayBeRecorded) {
-      copy.discard();
+      open.discard(copy);
     }
   }
 }

@@ -1,25 +1,26 @@
 package dev.ashlar.volume.keeper;
 
-import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.Guard;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.MonitorRequest.VolumeBacklog;
+import dev.ashlar.protocol.message.StoreCommand;
+import dev.ashlar.protocol.message.StoreRow;
+import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.engine.FreeSpace;
-import dev.ashlar.volume.files.StoreName;
-import dev.ashlar.volume.files.VolumeDirectory;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -57,8 +58,6 @@ public final class StoreKeeper {
 
   /** What the job needs from the code that attaches volumes. */
   public interface Cluster {
-    /** Whether the masters can guard the files of stores. */
-    boolean hasStores() throws AshlarException;
 
     FreeSpace space(Policy policy) throws AshlarException;
 
@@ -71,17 +70,16 @@ public final class StoreKeeper {
     long lostChunks();
 
     /** Gives a detached volume its new base, in a short slice of time. */
-    Update update(String volume, long inode) throws AshlarException;
+    Update update(VolumeReply.Volume volume) throws AshlarException;
   }
 
   private record Failure(String subject, Exception cause, long retryNs) {}
 
-  private final AshlarFileSystem fs;
   private final World world;
   private final Cluster cluster;
   private final PendingDeletions deletions;
   private final Backlogs backlogs;
-  private @Nullable Inventory inventory;
+  private final Inventory inventory;
 
   /** The family that has waited longest for its turn comes first. */
   private final Map<Long, StoreMaintenance> families = new LinkedHashMap<>();
@@ -91,9 +89,9 @@ public final class StoreKeeper {
   /** How many rounds in a row have been disturbed by a command or a writer. */
   private final Map<Long, Integer> races = new HashMap<>();
 
-  public StoreKeeper(AshlarFileSystem fs, World world, Cluster cluster) {
-    this.fs = fs;
-    this.world = world;
+  public StoreKeeper(Catalog catalog, Cluster cluster) {
+    world = catalog.world;
+    inventory = new Inventory(catalog);
     this.cluster = cluster;
     deletions = new PendingDeletions(world::nanoTime);
     backlogs = new Backlogs(world::nanoTime);
@@ -103,8 +101,8 @@ public final class StoreKeeper {
   public Map<String, Exception> failures() {
     Map<String, Exception> all = new HashMap<>();
     failures.values().forEach(failure -> all.put(failure.subject, failure.cause));
-    for (Inventory.Log log : inventory == null ? List.<Inventory.Log>of() : inventory.logs()) {
-      if (log.failure != null && log.role != Inventory.Role.UNFINISHED) {
+    for (Inventory.Log log : inventory.logs()) {
+      if (log.failure != null && log.volume.row().state() == VolumeRow.State.LIVE) {
         all.put("volume " + log.name, log.failure);
       }
     }
@@ -113,112 +111,70 @@ public final class StoreKeeper {
 
   /** The volumes that wait for the job, as of the last round. */
   public List<VolumeBacklog> backlogs() {
-    return inventory == null ? List.of() : backlogs.list(inventory);
+    return backlogs.list(inventory);
   }
 
   /** The data of the base of a volume, as of the last round. */
-  public long mappedBytes(String volume) {
-    Inventory.Log head = inventory == null ? null : inventory.head(volume);
+  public long mappedBytes(long volume) {
+    Inventory.Log head = inventory.head(volume);
     StoreMaintenance family = head == null ? null : families.get(head.base().store());
     return head == null || family == null ? 0 : family.mappedBytes(head);
   }
 
-  /**
-   * Works for a few seconds, and returns whether there is more to do soon.
-   *
-   * @param directory the volume directory
-   */
-  public boolean round(Attr directory, List<MasterReply.Entry> entries) throws AshlarException {
-    Inventory current =
-        inventory == null
-            ? new Inventory(new VolumeDirectory(fs, world, directory.inode()))
-            : inventory;
-    inventory = current;
-    current.update(directory, entries);
-    boolean hasWork =
-        !current.stores().isEmpty()
-            || current.logs().stream().anyMatch(Inventory.Log::isUnabsorbedSnapshot);
-    if (!hasWork || !cluster.hasStores()) {
-      release();
-      return false;
+  /** Works for a few seconds, and returns whether there is more to do soon. */
+  public boolean round(List<VolumeReply.Volume> volumes, List<VolumeReply.Store> stores)
+      throws AshlarException {
+    inventory.update(volumes, stores);
+    boolean more = createStores();
+    Set<Long> maintained = new LinkedHashSet<>();
+    for (VolumeReply.Store store : stores) {
+      StoreRow.State state = store.row().state();
+      if (store.members().length == 0
+          && (state == StoreRow.State.READY || state == StoreRow.State.COPYING)) {
+        more |=
+            Calls.attempt(
+                () -> inventory.catalog.run(new StoreCommand.RemoveStore(store.row().id())),
+                ErrorCode.CONFLICT);
+      } else if (state == StoreRow.State.READY) {
+        maintained.add(store.row().id());
+      }
     }
-    boolean more = createStores(current);
     for (long id : List.copyOf(families.keySet())) {
-      if (!current.stores().contains(id)) {
+      if (!maintained.contains(id)) {
         Objects.requireNonNull(families.remove(id)).abort();
       }
     }
-    failures.keySet().retainAll(current.stores());
-    races.keySet().retainAll(current.stores());
-    backlogs.retain(current.stores());
-    current
-        .stores()
-        .forEach(id ->
-            families.computeIfAbsent(
-                id, _ -> new StoreMaintenance(id, current, cluster, deletions)));
+    failures.keySet().retainAll(maintained);
+    races.keySet().retainAll(maintained);
+    backlogs.retain(maintained);
+    maintained.forEach(id ->
+        families.computeIfAbsent(id, _ -> new StoreMaintenance(id, inventory, cluster, deletions)));
+
     Deadline deadline = new Deadline(world, MAX_ROUND);
     for (long id : List.copyOf(families.keySet())) {
-      // A family may list the directory again, in which another may have disappeared.
-      List<VolumeDirectory.Link> links = current.links(id);
-      boolean unmirrored =
-          isHalfCreated(links)
-              && links.stream().anyMatch(link -> current.head(link.name().volume()) != null);
-      more |= deadline.expired() || links.isEmpty() || unmirrored || visit(id, current);
+      more |= deadline.expired() || visit(id);
     }
     return more;
   }
 
-  /** Returns whether it has changed the directory. */
-  private boolean createStores(Inventory current) throws AshlarException {
-    boolean created = false;
-    for (String volume : current.volumes()) {
-      Inventory.Log head = current.head(volume);
-      if (head == null) {
-        continue;
-      }
-      for (long id : current.storesOf(volume)) {
-        if (isHalfCreated(current.links(id))) {
-          createIndex(current, head, id, 1);
-          created = true;
-        }
-      }
-      if (!current.storesOf(volume).isEmpty()
-          || current.logsOf(volume).stream().noneMatch(Inventory.Log::isUnabsorbedSnapshot)) {
-        continue;
-      }
-      current.readBases(List.of(head));
-      if (head.hasKnownBase() && !head.base().hasData()) {
-        createIndex(current, head, StoreName.random(world), 0);
-        created = true;
-      }
+  /** Gives a store to each volume whose snapshot needs one. Returns whether there was any. */
+  private boolean createStores() throws AshlarException {
+    List<VolumeRow> volumes =
+        inventory.logsOf(0).stream()
+            .filter(log -> log.isSnapshot)
+            .map(log -> log.volume.row())
+            .distinct()
+            .toList();
+    for (VolumeRow volume : volumes) {
+      Calls.attempt(
+          () -> inventory.catalog.run(new StoreCommand.CreateStore(volume.id(), volume.log())),
+          ErrorCode.CONFLICT,
+          ErrorCode.NO_SPACE);
     }
-    return created;
+    return !volumes.isEmpty();
   }
 
-  /** Whether a job was interrupted after it had created the first copy of the index. */
-  private static boolean isHalfCreated(List<VolumeDirectory.Link> links) {
-    return links.stream() // a rename has given it a second link
-        .allMatch(link ->
-            link.name().kind() == StoreName.Kind.INDEX
-                && link.name().number() == 0
-                && link.file().size() == 0);
-  }
-
-  /** Stops if the volume loses its name. A later round completes the index under the new name. */
-  private void createIndex(Inventory current, Inventory.Log head, long id, int firstCopy)
-      throws AshlarException {
-    long directory = current.directory().inode();
-    Guard sameVolume = fs.guard().named(directory, head.volume, head.file.inode());
-    for (int copy = firstCopy; copy < StoreName.INDEX_COPIES; copy++) {
-      String name = new StoreName(head.volume, StoreName.Kind.INDEX, id, copy).toString();
-      var _ =
-          sameVolume.attempt(() ->
-              StorePolicies.copyOwner(
-                  fs, head.file, fs.mknod(directory, name, 0600, head.file.policy())));
-    }
-  }
-
-  private boolean visit(long id, Inventory current) {
+  private boolean visit(long id) {
     StoreMaintenance family = Objects.requireNonNull(families.remove(id));
     List<StoreMaintenance> sweeping =
         families.values().stream().filter(StoreMaintenance::isSweeping).toList();
@@ -229,7 +185,12 @@ public final class StoreKeeper {
     }
     long sweptBytes =
         family.storedBytes() + sweeping.stream().mapToLong(StoreMaintenance::storedBytes).sum();
-    String subject = "the snapshots of volume " + current.links(id).getFirst().name().volume();
+    String subject =
+        "the snapshots of volume "
+            + inventory.members(id).stream()
+                .map(log -> log.name)
+                .findFirst()
+                .orElse("that is being removed");
     boolean maySweep =
         sweeping.isEmpty() || (sweeping.size() < MAX_SWEPT_STORES && sweptBytes <= MAX_SWEPT_BYTES);
     try {
@@ -261,5 +222,6 @@ public final class StoreKeeper {
     families.clear();
     failures.clear();
     backlogs.retain(Set.of());
+    inventory.update(List.of(), List.of());
   }
 }

@@ -8,15 +8,16 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.protocol.message.VolumeUse;
 import dev.ashlar.volume.engine.FreeSpace;
-import dev.ashlar.volume.files.BaseNotice;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.store.Store;
 import dev.ashlar.volume.store.SweepPolicy;
 import java.time.Duration;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -25,7 +26,7 @@ import java.util.stream.Collectors;
  * Maintains one store, which holds the blocks of a volume, its snapshots and its clones. Their
  * recent writes are in <i>logs</i>, one file for each. In each round it <i>absorbs</i> new logs,
  * which adds their content to the store. It also reclaims space, and removes unneeded files. It
- * derives this work from the files, so a restart loses nothing. For one thread.
+ * derives this work from the rows, so a restart loses nothing. For one thread.
  */
 final class StoreMaintenance {
 
@@ -52,16 +53,16 @@ final class StoreMaintenance {
     this.id = id;
     this.inventory = inventory;
     this.cluster = cluster;
-    sweeper = new Sweeper(inventory.directory().world()::nanoTime, deletions);
-    losses = new LossRepair(id, inventory, sweeper);
+    sweeper = new Sweeper(inventory.catalog.world::nanoTime, deletions);
     handle = new StoreHandle(id, inventory, sweeper);
-    collector = new GarbageCollector(id, inventory, handle, sweeper);
+    losses = new LossRepair(inventory.catalog, handle, sweeper);
+    collector = new GarbageCollector(handle, sweeper);
     absorber = new Absorber(id, inventory, handle, sweeper, heads);
   }
 
   /** What the writers of the volumes are told now. */
-  BaseNotice.Pressure currentPressure() throws AshlarException {
-    return heads.isEmpty() || inventory.links(id).isEmpty() ? BaseNotice.Pressure.NONE : pressure();
+  VolumeUse.Pressure currentPressure() throws AshlarException {
+    return heads.isEmpty() ? VolumeUse.Pressure.NONE : pressure();
   }
 
   long storedBytes() {
@@ -83,24 +84,19 @@ final class StoreMaintenance {
    * @param maySweep whether the process has the memory to keep one more store open
    */
   boolean round(boolean maySweep) throws AshlarException {
-    StoreReferences needs = survey();
+    survey();
     absorber.followVolumes();
     SweepPolicy.Conditions conditions = conditions();
-    GarbageCollector.Result tidied =
-        absorber.isRunning()
-            ? GarbageCollector.Result.DONE
-            : collector.run(announcedEpochs(), absorber.waitingFiles());
-    if (tidied == GarbageCollector.Result.LINKS_REMOVED) {
-      return true;
+    if (!absorber.isRunning()) {
+      if (handle.listed().grantees().stream().anyMatch(grantee -> !grantee.complete())) {
+        handle.close(); // a guest is waiting, so a sweep gives up what it has not committed
+        handle.open().grantAll();
+      }
+      losses.run(cluster.lostChunks(), absorber.waitingFiles());
+      collector.run(absorber.waitingFiles());
     }
-    boolean postponed = tidied == GarbageCollector.Result.POSTPONED;
-    if (inventory.logs().stream().noneMatch(needs::covers)) {
-      return postponed;
-    }
-    if (!absorber.isRunning() && losses.run(needs, cluster.lostChunks())) {
-      return true;
-    }
-    World world = inventory.directory().world();
+
+    World world = inventory.catalog.world;
     long beganNs = world.nanoTime();
     boolean more = absorber.run(conditions.freeShare(), new Deadline(world, TURN));
     absorbedNs += world.nanoTime() - beganNs;
@@ -116,9 +112,9 @@ final class StoreMaintenance {
     more |= heads.values().stream().anyMatch(WritableLog::isAwaited);
     if (!absorber.isRunning() && !sweeper.isRunning()) {
       handle.close();
-      new StorePolicies(inventory, id).follow();
+      new StorePolicies(inventory, handle.listed()).follow();
     }
-    return more || postponed;
+    return more;
   }
 
   /** Returns whether the sweep has more to do. */
@@ -135,58 +131,52 @@ final class StoreMaintenance {
       return proceed || sweeper.isRunning();
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.DATA_LOST) {
-        setPressure(BaseNotice.Pressure.NONE); // writers must not wait for a sweep that cannot end
+        setPressure(VolumeUse.Pressure.NONE); // writers must not wait for a sweep that cannot end
       }
       throw e;
     }
   }
 
-  private void setPressure(BaseNotice.Pressure pressure) throws AshlarException {
+  private void setPressure(VolumeUse.Pressure pressure) throws AshlarException {
     for (WritableLog head : heads.values()) {
-      Calls.unlessMissing(head.log.file.inode(), () -> head.setPressure(pressure));
+      head.setPressure(pressure);
     }
   }
 
-  /** Reads the root and the bases, and lets the volumes catch up with their notices. */
-  private StoreReferences survey() throws AshlarException {
-    handle.refresh(absorber.isRunning());
-    StoreReferences needs = handle.needs();
-    Set<Inventory.Log> present = new HashSet<>();
-    for (String volume : needs.members()) {
-      inventory.readBases(inventory.logsOf(volume));
-      Inventory.Log log = inventory.head(volume);
-      if (log != null && needs.covers(log) && inventory.storesOf(volume).contains(id)) {
-        present.add(log);
-        Calls.unlessMissing(log.file.inode(), () -> follow(log));
-      }
+  /** Reads the root, and lets the volumes catch up with the bases that were announced. */
+  private void survey() throws AshlarException {
+    handle.refresh();
+    List<Inventory.Log> present =
+        inventory.logsOf(id).stream()
+            .filter(log -> !log.isSnapshot && log.volume.row().state() == VolumeRow.State.LIVE)
+            .toList();
+    heads.keySet().retainAll(Set.copyOf(present));
+    for (Inventory.Log log : present) {
+      WritableLog head = heads.computeIfAbsent(log, _ -> new WritableLog(inventory.catalog, log));
+      var _ =
+          inventory
+              .catalog
+              .fs
+              .guard()
+              .attempt(() -> Calls.unlessMissing(log.file.inode(), () -> follow(head)));
     }
-    heads.keySet().retainAll(present);
-    return needs;
   }
 
-  private void follow(Inventory.Log log) throws AshlarException {
-    WritableLog head = heads.get(log);
-    if (head == null) {
-      head = new WritableLog(inventory, log);
-      heads.put(log, head);
-    }
-    if (inventory.logsOf(log.volume).stream().anyMatch(Inventory.Log::isUnabsorbedSnapshot)) {
-      head.prepare(id);
-    }
+  private void follow(WritableLog head) throws AshlarException {
     try {
-      head.follow(cluster, handle.root());
+      head.follow(cluster);
     } catch (AshlarException e) {
       if (!Failures.isBadLog(e)) {
         throw e;
       }
       if (e.code() != ErrorCode.DATA_LOST) { // health reports that, with its remedy
-        inventory.fail(log, e);
+        inventory.fail(head.log, e);
       }
     }
   }
 
   private Policy policy() {
-    return Policy.parse(inventory.links(id).getFirst().file().policy());
+    return Policy.parse(handle.listed().files().getFirst().file().policy());
   }
 
   private SweepPolicy.Conditions conditions() throws AshlarException {
@@ -200,15 +190,11 @@ final class StoreMaintenance {
         heads.values().stream().allMatch(WritableLog::isIdle));
   }
 
-  private Set<Epoch> announcedEpochs() {
-    return heads.values().stream().map(WritableLog::announcedEpoch).collect(Collectors.toSet());
-  }
-
-  private BaseNotice.Pressure pressure() throws AshlarException {
+  private VolumeUse.Pressure pressure() throws AshlarException {
     FreeSpace space = cluster.space(policy());
     boolean shortOfSpace = space.freeBytes() < SweepPolicy.AMPLE_FREE_SHARE * space.capacityBytes();
     if (sweeper.isOverloaded()) {
-      return BaseNotice.Pressure.OVERLOADED;
+      return VolumeUse.Pressure.OVERLOADED;
     }
     boolean reclaims =
         sweeper.isFreeingSpace()
@@ -216,8 +202,8 @@ final class StoreMaintenance {
             || absorber.hasWaitingVolumes()
             || heads.values().stream().anyMatch(WritableLog::isBehind);
     return (reclaims || deletions.bytes() > 0) && shortOfSpace
-        ? BaseNotice.Pressure.RECLAIMING
-        : BaseNotice.Pressure.NONE;
+        ? VolumeUse.Pressure.RECLAIMING
+        : VolumeUse.Pressure.NONE;
   }
 
   /** Drops what has not been committed. */

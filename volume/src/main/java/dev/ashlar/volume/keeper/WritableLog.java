@@ -1,22 +1,17 @@
 package dev.ashlar.volume.keeper;
 
-import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
-
-import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.World;
-import dev.ashlar.volume.files.BaseNotice;
-import dev.ashlar.volume.log.Epoch;
-import dev.ashlar.volume.log.LogBase;
-import dev.ashlar.volume.store.StoreRoot;
+import dev.ashlar.protocol.message.LogState;
+import dev.ashlar.protocol.message.StoreCommand;
+import dev.ashlar.protocol.message.VolumeUse;
+import dev.ashlar.volume.catalog.Catalog;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.files.LogHead;
 import java.time.Duration;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks the writable log of one volume for the volume-cleaner job: how much of it the volume's
- * store has <i>absorbed</i> (taken over), and whether it is idle. It also tracks whether the writer
- * has followed the last {@link BaseNotice}, which tells it to read the absorbed part from the
- * store.
+ * Follows the log of one volume for the volume-cleaner job: whether it is idle, and whether its
+ * writer has taken the base that was announced.
  */
 final class WritableLog {
   /** A volume counts as idle when its log has not grown for this long. */
@@ -29,118 +24,93 @@ final class WritableLog {
   private static final int BACKLOG_DIVISOR = 32;
 
   final Inventory.Log log;
-  private final Inventory inventory;
-  private final AshlarFileSystem fs;
-  private final World world;
-  private @Nullable BaseNotice notice;
-  private long noticeNs;
+  private final Catalog catalog;
+  private long announcedNs;
   private long checkedNs;
-
-  /** The length of the log when it was last absorbed. */
-  private long absorbedBytes;
+  private long checkedVersion = -1;
 
   /** Whether the log may still have segments that its base makes obsolete. */
   private boolean untidy;
 
-  WritableLog(Inventory inventory, Inventory.Log log) throws AshlarException {
-    this.inventory = inventory;
+  WritableLog(Catalog catalog, Inventory.Log log) {
+    this.catalog = catalog;
     this.log = log;
-    fs = inventory.directory().fs();
-    world = inventory.directory().world();
-    notice = BaseNotice.read(fs, log.file.inode()).orElse(null);
-    noticeNs = world.nanoTime();
-    absorbedBytes = log.base().floor() * BLOCK_BYTES;
-    untidy = notice != null;
+    announcedNs = catalog.world.nanoTime();
+    untidy = log.base().floor() > 0;
   }
 
-  /** Whether the writer has still to take the base that it was told. */
+  /** Whether the writer has still to take the base that it was told, as far as the masters know. */
   boolean isBehind() {
-    return notice != null && notice.appliesTo(log.base(), Long.MAX_VALUE);
+    return log.content.announced() != null && log.file.size() > 0;
   }
 
   boolean isIdle() {
-    return world.nanoTime() - log.grewNs >= IDLE_NS;
+    return catalog.world.nanoTime() - log.grewNs >= IDLE_NS;
   }
 
-  /** Whether the log records trims, so that it can take a base in this store. */
-  boolean isPrepared(long store) {
-    return log.base().store() == store;
+  /** Whether the log records trims, and can be given a further base. */
+  boolean isReady() {
+    return log.content.announced() == null && !log.content.baseUnknown() && log.file.size() > 0;
   }
 
   /** Whether the log has grown since it was last absorbed. */
   boolean hasGrown() {
-    return log.file.size() > absorbedBytes;
+    return log.file.size() > log.content.absorbedBytes();
   }
 
   /**
    * @param storedBytes this volume's share of the store
    */
   boolean hasBacklog(long storedBytes, double freeShare) {
-    long backlog = log.file.size() - absorbedBytes;
     double limit = storedBytes * Math.min(1.0 / BACKLOG_DIVISOR, freeShare / 8);
-    return backlog > (isIdle() ? 0 : Math.max(MIN_BACKLOG_BYTES, limit));
+    return log.file.size() - log.content.absorbedBytes()
+        > (isIdle() ? 0 : Math.max(MIN_BACKLOG_BYTES, limit));
   }
 
-  /** Asks the writer to record trims from now on. */
-  void prepare(long store) throws AshlarException {
-    if (!isPrepared(store) && !(isBehind() && notice != null && notice.base().store() == store)) {
-      tell(
-          new BaseNotice(
-              new LogBase(store, Epoch.EMPTY, 0), Epoch.EMPTY, 0, BaseNotice.Pressure.NONE));
+  void noteAnnounced() {
+    announcedNs = catalog.world.nanoTime();
+  }
+
+  void setPressure(VolumeUse.Pressure pressure) throws AshlarException {
+    if (log.volume.use().pressure() != pressure) {
+      var _ =
+          catalog
+              .fs
+              .guard()
+              .attempt(() -> catalog.run(new StoreCommand.SetPressure(log.volumeId(), pressure)));
     }
   }
 
-  void noteAbsorbed(BaseNotice result) throws AshlarException {
-    absorbedBytes = result.base().floor() * BLOCK_BYTES;
-    if (!result.base().epoch().equals(result.from())) {
-      tell(result.with(notice == null ? BaseNotice.Pressure.NONE : notice.pressure()));
-    }
-  }
-
-  void setPressure(BaseNotice.Pressure pressure) throws AshlarException {
-    BaseNotice last =
-        notice != null
-            ? notice
-            : new BaseNotice(log.base(), log.base().epoch(), 0, BaseNotice.Pressure.NONE);
-    if (last.pressure() != pressure) {
-      write(last.with(pressure));
-    }
-  }
-
-  private void tell(BaseNotice next) throws AshlarException {
-    write(next);
-    noticeNs = world.nanoTime();
-    untidy = true;
-  }
-
-  private void write(BaseNotice next) throws AshlarException {
-    fs.setxattr(log.file.inode(), BaseNotice.ATTRIBUTE, next.encode(), false, false);
-    notice = next;
-  }
-
-  /** Applies the notice if the volume is detached, and learns whether its writer has otherwise. */
-  void follow(StoreKeeper.Cluster cluster, StoreRoot root) throws AshlarException {
-    long now = world.nanoTime();
-    if ((!isBehind() && !untidy) || (isLate() && now - checkedNs < LATE_NS)) {
+  /** Gives a detached volume its new base, and tells the masters once the log has it. */
+  void follow(StoreKeeper.Cluster cluster) throws AshlarException {
+    long now = catalog.world.nanoTime();
+    boolean unsettled = isBehind() || log.content.baseUnknown();
+    if ((!unsettled && !untidy)
+        || (isLate()
+            && now - checkedNs < LATE_NS
+            && (!unsettled || log.file.version() == checkedVersion))) {
       return;
     }
     checkedNs = now;
-    notice = BaseNotice.read(fs, log.file.inode()).orElse(null);
-    if (!root.keeps(announcedEpoch())) { // it was copied with the log, or has waited for a rename
-      fs.removexattr(log.file.inode(), BaseNotice.ATTRIBUTE);
-      notice = null;
-      absorbedBytes = log.base().floor() * BLOCK_BYTES;
-    }
-    StoreKeeper.Update update = cluster.update(log.name, log.file.inode());
+    checkedVersion = log.file.version();
+    StoreKeeper.Update update = cluster.update(log.volume);
     untidy = update != StoreKeeper.Update.DONE;
-    noticeNs = update == StoreKeeper.Update.ADVANCED ? now : noticeNs;
-    log.file = fs.getattr(log.file.inode());
-    inventory.refresh(log);
-  }
-
-  /** The epoch that the writer is about to take. */
-  Epoch announcedEpoch() {
-    return notice != null && isBehind() ? notice.base().epoch() : Epoch.EMPTY;
+    announcedNs = update == StoreKeeper.Update.ADVANCED ? now : announcedNs;
+    if (unsettled) {
+      LogState.Base present =
+          LogHead.read(catalog.access(VolumeRef.of(log.volume.row()), log.file.inode()))
+              .base()
+              .toRow();
+      if (log.content.baseUnknown()
+          ? log.content.permits(present.store(), present.epoch())
+          : present.equals(log.content.announced())) {
+        // A log without data in its base may name no store yet.
+        LogState.Base confirmed = present.store() == log.store() ? present : LogState.Base.NONE;
+        catalog.run(new StoreCommand.ConfirmBase(log.file.inode(), confirmed));
+        log.content = log.content.confirmed(confirmed);
+        log.failure = null;
+      }
+    }
   }
 
   /** Whether the job should look again soon. */
@@ -149,6 +119,6 @@ final class WritableLog {
   }
 
   private boolean isLate() {
-    return world.nanoTime() - noticeNs >= LATE_NS;
+    return catalog.world.nanoTime() - announcedNs >= LATE_NS;
   }
 }

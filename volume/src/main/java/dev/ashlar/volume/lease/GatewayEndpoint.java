@@ -1,8 +1,6 @@
 package dev.ashlar.volume.lease;
 
 import dev.ashlar.linux.BootId;
-import dev.ashlar.volume.catalog.WriterId;
-import dev.ashlar.volume.catalog.WriterToken;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
@@ -25,7 +23,7 @@ import org.slf4j.LoggerFactory;
  *     endpoint is unknown
  */
 public record GatewayEndpoint(String socket) {
-  static final GatewayEndpoint NONE = new GatewayEndpoint("");
+  public static final GatewayEndpoint NONE = new GatewayEndpoint("");
 
   private static final Logger LOG = LoggerFactory.getLogger(GatewayEndpoint.class);
   private static final Pattern FORMAT = Pattern.compile("([^/]+)/(\\d{1,18})/(.*)");
@@ -57,24 +55,21 @@ public record GatewayEndpoint(String socket) {
     }
   }
 
-  /**
-   * Whether a writer listened here. Its id says so even after the cleaner has replaced its token.
-   */
-  boolean hasIssued(WriterId writer) {
-    return !socket.isEmpty() && writer.endpoint().equals(socket);
+  public boolean isKnown() {
+    return !socket.isEmpty();
   }
 
-  /** The {@link WriterToken#detail} of this process. */
-  String detail() {
+  /** Identifies this process at this endpoint; empty if the endpoint is unknown. */
+  public String detail() {
     return socket.isEmpty() ? "" : socket + "/" + PID + "/" + INSTANCE;
   }
 
   /**
-   * Whether a token is from a process that listened here and has ended. One that is still shutting
-   * down, or whose socket file was deleted, keeps its lease.
+   * Whether a {@link #detail} is from a process that listened here and has ended. One that is still
+   * shutting down, or whose socket file was deleted, keeps its lease.
    */
-  boolean isDeadPredecessor(WriterToken token) {
-    Matcher other = FORMAT.matcher(token.detail());
+  public boolean isDeadPredecessor(String detail) {
+    Matcher other = FORMAT.matcher(detail);
     if (!other.matches() || !other.group(1).equals(socket) || other.group(3).equals(INSTANCE)) {
       return false;
     }

@@ -5,20 +5,21 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.Guard;
-import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
-import dev.ashlar.volume.catalog.WriterToken;
 import dev.ashlar.volume.files.Bases;
+import dev.ashlar.volume.files.EmptyLog;
+import dev.ashlar.volume.files.StoreAccess;
+import dev.ashlar.volume.files.VolumeDirectory;
 import dev.ashlar.volume.log.BaseImage;
 import dev.ashlar.volume.log.BaseSource;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.log.PipelinedLogFile;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
@@ -28,24 +29,18 @@ import org.slf4j.LoggerFactory;
 /**
  * A log file under a write lease.
  *
- * <p>Every writer stores a random token on the file. If the lease expires during a pause or a
- * partition and the token is still there, no other writer has attached: the lease is taken again
- * and the failed call reports RETRY. Otherwise this writer is fenced permanently.
- *
- * <p>A lease can also be broken before it expires. {@link #checkLease} therefore trusts the token
- * only for {@link #TOKEN_TRUST}, and a forced detach waits that long after replacing it. A later
- * {@link Claim} counts as another token.
+ * <p>If the lease expires during a pause or a partition and no other process has had it since, it
+ * is taken again and the failed call reports RETRY. Otherwise this writer is fenced permanently.
  */
 public final class LeasedLog implements PipelinedLogFile, BaseSource, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LeasedLog.class);
 
-  public static final Duration TOKEN_TRUST = Duration.ofSeconds(2);
-
   private final Catalog catalog;
   private final AshlarFileSystem fs;
   private final VolumeRef name;
-  private final WriterToken token;
-  private final @Nullable Claim claim;
+  private final Lease lease;
+  private final boolean cleaning;
+  private final StoreAccess access;
   private final Bases bases;
 
   private final ReentrantLock renewal = new ReentrantLock();
@@ -63,8 +58,6 @@ public final class LeasedLog implements PipelinedLogFile, BaseSource, AutoClosea
   private volatile boolean reserveAllowed;
   private boolean reserveWasUsed;
   private volatile boolean fenced;
-  private volatile boolean onlyCleaned;
-  private volatile long tokenSeenNs;
 
   /** The handle that received the changes since the last sync; they are lost with its lease. */
   private @Nullable FileHandle changed;
@@ -75,38 +68,38 @@ public final class LeasedLog implements PipelinedLogFile, BaseSource, AutoClosea
   }
 
   private LeasedLog(
-      Catalog catalog,
-      VolumeRef name,
-      FileHandle handle,
-      WriterToken token,
-      @Nullable Claim claim) {
-    this.claim = claim;
+      Catalog catalog, VolumeRef name, Lease lease, boolean cleaning, StoreAccess access) {
     this.catalog = catalog;
     this.name = name;
-    this.handle = handle;
+    this.lease = lease;
+    this.cleaning = cleaning;
+    this.access = access;
+    handle = lease.handle();
     fs = catalog.fs;
-    bases = new Bases(catalog::volumeDirectory, name.volume(), true);
-    this.token = token;
-    // A claim may have been superseded since its last check.
-    tokenSeenNs = catalog.world.nanoTime() - (claim == null ? 0 : 2 * TOKEN_TRUST.toNanos());
+    bases = new Bases(access, true);
     committedSize = handle.size();
     writtenSize = committedSize;
     syncSize = committedSize;
   }
 
-  /** Takes the lease of a log. Fails with LEASE_LOST if another client holds it. */
-  static LeasedLog acquire(Catalog catalog, VolumeRef name, long inode, WriterRole writer)
+  /** See {@link LeaseSource#acquire}. */
+  public static LeasedLog acquire(
+      Catalog catalog, VolumeRef name, LeaseSource source, AttachmentCommand.Purpose purpose)
       throws AshlarException {
-    FileHandle handle = catalog.fs.open(inode, OpenMode.WRITE);
-    try {
-      WriterToken token = writer.newToken(catalog, inode);
-      LeasedLog log = new LeasedLog(catalog, name, handle, token, writer.claim());
-      catalog.setAttribute(inode, Catalog.WRITER, token.toString());
-      catalog.fs.internal().checkLease(handle);
-      return log;
-    } catch (AshlarException | RuntimeException e) {
-      catalog.fs.abort(handle);
-      throw e;
+    VolumeDirectory directory = catalog.volumeDirectory();
+    Lease lease = source.acquire(purpose);
+    return new LeasedLog(
+        catalog,
+        name,
+        lease,
+        purpose == AttachmentCommand.Purpose.CLEAN,
+        new StoreAccess(directory, name.volume(), lease.handle().inode()));
+  }
+
+  /** Writes what an empty log stands for. */
+  public void formatIfEmpty() throws AshlarException {
+    if (size() == 0) {
+      EmptyLog.format(this, access);
     }
   }
 
@@ -125,20 +118,18 @@ public final class LeasedLog implements PipelinedLogFile, BaseSource, AutoClosea
 
   /** Whether this is the background cleaner, and a writer has taken over, as it may. */
   public boolean wasPreempted() {
-    return fenced && token.isCleaner();
+    return fenced && cleaning;
   }
 
-  /** Whether only the background cleaner has taken the lease since this writer held it. */
-  public boolean wasOnlyCleaned() {
-    return onlyCleaned;
-  }
-
-  /** Fails unless this is still the only writer. Free if that was confirmed recently. */
+  /**
+   * Fails unless this is still the only writer, and takes an expired lease again. Free while the
+   * client's renewals succeed.
+   */
   public void checkLease() throws AshlarException {
-    if (catalog.world.nanoTime() - tokenSeenNs > TOKEN_TRUST.toNanos()) {
-      checkToken();
+    if (!fenced && lease.wasTaken()) {
+      fenced = true;
     }
-    keepLease();
+    call(handle, fs.internal()::checkLease);
   }
 
   /** A guard that holds while this log has a name, and no other writer can have changed it. */
@@ -147,17 +138,17 @@ public final class LeasedLog implements PipelinedLogFile, BaseSource, AutoClosea
     return catalog.guard(current, inode()).leased(handle);
   }
 
-  /** Asks the leader whether this is still the only writer, and fails if it is not. */
-  public void checkToken() throws AshlarException {
-    if (!fenced && !ownsToken()) {
-      fenced = true;
+  /**
+   * Like {@link #checkLease}, but asks the masters unless the lease is the one that they have just
+   * named.
+   *
+   * @param presentEpoch see {@link LogStatus#leaseEpoch}
+   */
+  public void confirmLease(long presentEpoch) throws AshlarException {
+    checkLease();
+    if (presentEpoch != fs.internal().leaseEpoch(handle)) {
+      call(handle, fs.internal()::confirmLease);
     }
-    requireNotFenced();
-  }
-
-  /** Takes an expired lease again. Free while the client's renewals succeed; trusts no token. */
-  public void keepLease() throws AshlarException {
-    call(handle, fs.internal()::checkLease);
   }
 
   @Override
@@ -308,44 +299,22 @@ public final class LeasedLog implements PipelinedLogFile, BaseSource, AutoClosea
       if (fenced || !expired.equals(handle)) {
         return;
       }
-      if (token.isCleaner() || !ownsToken()) {
+      if (cleaning || !lease.renew()) {
         fenced = true;
         return;
       }
-      FileHandle renewed = fs.open(inode(), OpenMode.WRITE);
-      FileHandle unused = renewed;
-      try {
-        fenced = !ownsToken() || renewed.size() < committedSize || renewed.size() > writtenSize;
-        if (!fenced) {
-          handle = renewed;
-          unused = expired;
-          LOG.warn("The lease of volume {} expired and was taken again; no write was lost", name);
-        }
-      } finally {
-        fs.abort(unused);
+      FileHandle renewed = lease.handle();
+      if (renewed.size() < committedSize || renewed.size() > writtenSize) {
+        fenced = true;
+        fs.abort(renewed);
+        return;
       }
-    } catch (AshlarException e) {
-      // If another writer holds the lease, the next attempt finds its token.
-      if (e.code() != ErrorCode.LEASE_LOST) {
-        throw e;
-      }
+      handle = renewed;
+      fs.abort(expired);
+      LOG.warn("The lease of volume {} expired and was taken again; no write was lost", name);
     } finally {
       renewal.unlock();
     }
-  }
-
-  private boolean ownsToken() throws AshlarException {
-    long askedNs = catalog.world.nanoTime();
-    WriterToken stored = catalog.writerToken(inode());
-    if (claim != null && claim.isSuperseded()) {
-      return false;
-    }
-    if (stored.equals(token)) {
-      tokenSeenNs = askedNs;
-      return true;
-    }
-    onlyCleaned = stored.lastWriter().equals(token.id());
-    return false;
   }
 
   private void requireNotFenced() throws AshlarException {

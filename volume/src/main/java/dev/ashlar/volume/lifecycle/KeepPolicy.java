@@ -36,7 +36,7 @@ record KeepPolicy(Catalog catalog) {
     }
     if (!Calls.attempt(
         () -> {
-          var _ = LogHead.read(catalog.fs, catalog.world, log.inode());
+          var _ = LogHead.read(catalog.access(volume, log.inode()));
         },
         ErrorCode.DATA_LOST,
         ErrorCode.CORRUPT)) {

@@ -1,124 +1,141 @@
 package dev.ashlar.volume.lifecycle;
 
 import dev.ashlar.client.Guard;
+import dev.ashlar.client.recall.DirectoryRecall;
+import dev.ashlar.client.recall.RecallRequests;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.text.ShellWords;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.ReplicaState;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.VolumeCommand;
+import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.volume.attachment.Leases;
 import dev.ashlar.volume.catalog.Catalog;
-import dev.ashlar.volume.catalog.UnfinishedLog;
 import dev.ashlar.volume.catalog.VolumeRef;
-import dev.ashlar.volume.files.VolumeDirectory;
-import dev.ashlar.volume.lease.LeaseAcquirer;
+import dev.ashlar.volume.lease.LeaseSource;
 import dev.ashlar.volume.lease.LeasedLog;
-import dev.ashlar.volume.lease.SnapshotRecall;
-import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.List;
-import java.util.Optional;
-import java.util.Set;
-import java.util.stream.Collectors;
+import dev.ashlar.volume.previous.FileRemoval;
+import java.util.Map;
+import java.util.function.Predicate;
 
 /**
- * Removes volumes and snapshots for good. Each step applies only to the file that it began with.
+ * Removes and renames volumes, and removes snapshots. Each change applies only to the object that
+ * its command began with.
  */
-record Remover(Catalog catalog, LeaseAcquirer leases) {
+record Remover(Leases leases) {
+  private Catalog catalog() {
+    return leases.catalog();
+  }
+
   void removeSnapshot(VolumeRef snapshot, long inode) throws AshlarException {
-    new SnapshotRecall(catalog).ofSnapshot(snapshot);
-    long directory = catalog.directoryOf(snapshot);
-    catalog.guard(snapshot, inode).run(() -> catalog.fs.unlink(directory, snapshot.toString()));
-  }
-
-  /** Removes a detached volume, or nothing if one of its snapshots is locked, held or in use. */
-  void removeVolume(VolumeRef name, long inode, boolean withSnapshots) throws AshlarException {
-    try (LeasedLog log = leases.acquireUnused(name, inode, LeaseAcquirer.DETACH_WAIT)) {
-      new Renamer(catalog, leases).finish(inode, name);
-      List<MasterReply.Entry> snapshots = new ArrayList<>(prepare(log, name, withSnapshots));
-      if (!snapshots.isEmpty()) {
-        new SnapshotRecall(catalog).ofSnapshots(name);
-        // The protected ones come first, so that the masters refuse before anything is removed.
-        Set<String> guarded =
-            catalog.protections(name + "@").keySet().stream()
-                .map(VolumeRef::toString)
-                .collect(Collectors.toSet());
-        snapshots.sort(Comparator.comparing(entry -> !guarded.contains(entry.name())));
-        for (MasterReply.Entry snapshot : snapshots) {
-          log.guard(name).run(() -> catalog.unlinkIfPresent(snapshot));
-        }
-      }
-      List<VolumeDirectory.Link> links = catalog.storeLinks(name).list();
-      removeLog(log, name);
-      catalog.storeLinks(name).unlinkAll(links);
-    }
+    long directory = catalog().directoryOf(snapshot);
+    var _ =
+        recallingSnapshots(
+            snapshot.toString(),
+            snapshot::equals,
+            Calls.asCall(() ->
+                catalog()
+                    .guard(snapshot, inode)
+                    .run(() -> catalog().fs.unlink(directory, snapshot.toString()))));
   }
 
   /**
-   * Ends the volume's part in replication jobs, and returns the snapshots that go with it. Without
-   * {@code withSnapshots}, it fails unless they are all from rollbacks.
+   * Removes an unused volume, or nothing if one of its snapshots is locked, held or in use. Returns
+   * its last row.
    */
-  List<MasterReply.Entry> prepare(LeasedLog log, VolumeRef name, boolean withSnapshots)
+  VolumeRow remove(VolumeRef name, long log, VolumeCommand.Disposal disposal, boolean withSnapshots)
       throws AshlarException {
-    if (!name.isKept()) {
-      log.guard(name).run(() -> new ReplicatedRounds(catalog, name).prepareRemoval(withSnapshots));
+    name.requireVolume();
+    if (!catalog().hasRows() && disposal == VolumeCommand.Disposal.DELETE) {
+      VolumeRow described = catalog().describe(name, log);
+      try (LeasedLog leased = leases.acquireUnused(name, log, LeaseSource.DETACH_WAIT)) {
+        new ReplicatedRounds(catalog(), name).prepareRemoval(withSnapshots);
+        new FileRemoval(catalog(), name).run(leased, withSnapshots);
+      }
+      return described;
     }
-    List<MasterReply.Entry> snapshots = catalog.snapshots(name);
-    if (!withSnapshots && !new SafetySnapshots(catalog).areAll(snapshots)) {
-      throw hasSnapshots(name, snapshots);
+    long id = catalog().requireRow(name, log).row().id();
+    return change(
+        name,
+        log,
+        new VolumeCommand.RemoveVolume(id, log, disposal, withSnapshots),
+        disposal == VolumeCommand.Disposal.DELETE_COPY
+            ? () -> {}
+            : () -> new ReplicatedRounds(catalog(), name).prepareRemoval(withSnapshots));
+  }
+
+  void rename(VolumeRef from, VolumeRef to) throws AshlarException {
+    from.requireVolume();
+    to.requireVolume();
+    long log = catalog().get(from).inode();
+    if (from.equals(to)) {
+      throw new AshlarException(
+          ErrorCode.INVALID, from.title() + " already has that name; give a different new name");
     }
-    return snapshots;
+    catalog().requireAbsent(to);
+    long id = catalog().requireRow(from, log).row().id();
+    var _ =
+        change(
+            from,
+            log,
+            new VolumeCommand.RenameVolume(id, VolumeRow.State.LIVE, from.volume(), to.volume()),
+            new ReplicatedRounds(catalog(), from)::prepareRename);
   }
 
   /**
-   * A concurrent snapshot either appears in the check after the rename, or finds the volume gone.
+   * @param prepare runs only once the volume has been found unused, so that a refused command ends
+   *     no replication
    */
-  private void removeLog(LeasedLog log, VolumeRef name) throws AshlarException {
-    Guard leased = log.guard(name);
-    try (UnfinishedLog hidden = new UnfinishedLog(catalog, name)) {
-      leased.run(() ->
-          catalog.fs.rename(
-              hidden.directory, name.toString(), hidden.directory, hidden.name, true, false));
+  private VolumeRow change(
+      VolumeRef name, long log, VolumeCommand command, Calls.Action<AshlarException> prepare)
+      throws AshlarException {
+    Guard same = catalog().guard(name, log);
+    Calls.Call<VolumeRow, AshlarException> attempt =
+        () ->
+            leases.await(
+                log, LeaseSource.DETACH_WAIT, () -> same.call(() -> catalog().change(command)));
+    return recallingSnapshots(
+        name + "@",
+        _ -> true,
+        () -> {
+          try {
+            return attempt.run();
+          } catch (AshlarException e) {
+            if (e.reason() != ErrorReason.SNAPSHOT_HELD && e.code() != ErrorCode.NOT_EMPTY) {
+              throw e;
+            }
+            same.run(prepare::run);
+            return attempt.run();
+          }
+        });
+  }
+
+  /** Repeats a change once the unused mappings of some snapshots have ended. */
+  private <T> T recallingSnapshots(
+      String prefix, Predicate<VolumeRef> selected, Calls.Call<T, AshlarException> change)
+      throws AshlarException {
+    RecallRequests recall = new RecallRequests(catalog().fs, catalog().world);
+    while (true) {
       try {
-        List<MasterReply.Entry> snapshots = catalog.snapshots(name);
-        if (!snapshots.isEmpty() && catalog.entry(name).isEmpty()) {
-          throw hasSnapshots(name, snapshots);
-        }
-        var _ = catalog.guard(name, 0).attempt(() -> new VolumeSchedule(catalog).end(name));
+        return change.run();
       } catch (AshlarException e) {
-        hidden.publish(name); // a removal that fails keeps the volume
-        throw e;
+        if (e.reason() != ErrorReason.SNAPSHOT_HELD) {
+          throw e;
+        }
+        for (Map.Entry<VolumeRef, TreeReply.Protection> held :
+            catalog().protections(prefix).entrySet()) {
+          if (selected.test(held.getKey())
+              && DirectoryRecall.isOnlyHeldOpen(held.getValue())
+              && catalog().find(held.getKey()).orElse(null) instanceof Attr file) {
+            recall.request(file.inode());
+          }
+        }
+        if (!recall.pause()) {
+          throw e;
+        }
       }
     }
-  }
-
-  /**
-   * Removes the log of a read-only copy, which stays read-only for as long as it exists. Its last
-   * round and its role are left to the caller.
-   */
-  void removeCopy(VolumeRef name) throws AshlarException {
-    Optional<Attr> file = catalog.find(name);
-    if (file.isEmpty()) {
-      return;
-    }
-    try (LeasedLog log = leases.acquireUnused(name, file.get().inode(), LeaseAcquirer.DETACH_WAIT);
-        CopyMarker _ = new CopyMarker(catalog, name)) {
-      Guard leased = log.guard(name);
-      if (catalog.roles(name).states().stream()
-          .noneMatch(
-              state -> !state.volume().isEmpty() && state.role() == ReplicaState.Role.COPY)) {
-        throw new AshlarException(ErrorCode.CONFLICT, name.title() + " is no longer a copy");
-      }
-      leased.run(() -> catalog.fs.unlink(catalog.directory(), name.toString()));
-    }
-  }
-
-  private static AshlarException hasSnapshots(VolumeRef name, List<MasterReply.Entry> snapshots) {
-    return new AshlarException(
-        ErrorCode.NOT_EMPTY,
-        name.title()
-            + " has snapshots; remove them first, starting with "
-            + ShellWords.command("ashlar volume rm %s", snapshots.getFirst().name())
-            + ", or add --with-snapshots");
   }
 }

@@ -7,11 +7,11 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.names.CopyHolds;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import java.util.ArrayList;
@@ -31,11 +31,12 @@ record ReplicatedRounds(Catalog catalog, VolumeRef volume) {
    */
   void prepareRemoval(boolean withSnapshots) throws AshlarException {
     Set<String> holders = siteHolders();
-    List<MasterReply.Entry> snapshots = holders.isEmpty() ? List.of() : catalog.snapshots(volume);
-    List<MasterReply.Entry> rounds = new ArrayList<>();
+    List<VolumeReply.Snapshot> snapshots =
+        holders.isEmpty() ? List.of() : catalog.snapshots(volume);
+    List<VolumeReply.Snapshot> rounds = new ArrayList<>();
     boolean onlyGenerated = true;
-    for (MasterReply.Entry snapshot : snapshots) {
-      String name = snapshot.name().substring(volume.volume().length() + 1);
+    for (VolumeReply.Snapshot snapshot : snapshots) {
+      String name = snapshot.row().name();
       if (name.startsWith("replica-") && SnapshotNames.isGenerated(name)) {
         rounds.add(snapshot);
       } else {
@@ -43,8 +44,12 @@ record ReplicatedRounds(Catalog catalog, VolumeRef volume) {
       }
     }
     if ((withSnapshots || onlyGenerated) && release(holders)) {
-      for (MasterReply.Entry round : rounds) {
-        catalog.unlinkIfPresent(round);
+      for (VolumeReply.Snapshot round : rounds) {
+        VolumeRef name = new VolumeRef(volume.volume(), round.row().name());
+        var _ =
+            catalog
+                .guard(name, round.file().inode())
+                .attempt(() -> catalog.fs.unlink(catalog.directory(), name.toString()));
       }
     }
   }

@@ -1,113 +1,103 @@
 package dev.ashlar.volume.lifecycle;
 
+import dev.ashlar.client.transfer.TreeRestore;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.NodeType;
-import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.SnapshotIds;
-import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.VolumeCommand;
+import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.volume.attachment.Leases;
+import dev.ashlar.volume.catalog.AbsorptionWait;
 import dev.ashlar.volume.catalog.Catalog;
-import dev.ashlar.volume.catalog.UnfinishedLog;
 import dev.ashlar.volume.catalog.VolumeRef;
-import dev.ashlar.volume.engine.Volume;
-import dev.ashlar.volume.engine.VolumeConfig;
-import dev.ashlar.volume.files.LogHead;
-import dev.ashlar.volume.lease.LeaseAcquirer;
+import dev.ashlar.volume.lease.LeaseSource;
 import dev.ashlar.volume.lease.LeasedLog;
+import java.util.List;
 import java.util.Optional;
-import java.util.Set;
-import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Replaces a volume with a clone of its snapshot. It relies on nothing but that snapshot, because a
- * lock does not protect the other files.
+ * Returns a volume to a snapshot. It relies on nothing but that snapshot, because a lock does not
+ * protect the other files.
  */
-record Rollback(Catalog catalog, LeaseAcquirer leases, Renamer renamer) {
+record Rollback(Drafts drafts) {
+  /** What becomes of the present state. */
+  enum Present {
+    DISCARD,
+    /** A safety snapshot keeps it for as long as the {@link KeepPolicy} allows. */
+    KEEP_BRIEFLY,
+    KEEP
+  }
+
+  private static final String ACTION = "roll it back";
+
   /**
-   * @param keeper takes a snapshot of the present state, unless the volume was deleted
-   * @return that snapshot
+   * Returns the snapshot that keeps the present state. There is none if the volume's file was
+   * deleted.
    */
-  Optional<VolumeRef> run(
-      VolumeRef snapshot, Calls.Call<Optional<VolumeRef>, AshlarException> keeper)
-      throws AshlarException {
+  Optional<VolumeRef> run(VolumeRef snapshot, Present present) throws AshlarException {
+    snapshot.requireSnapshot();
+    Leases leases = drafts.leases();
+    Catalog catalog = leases.catalog();
     VolumeRef name = snapshot.withoutSnapshot();
-    Optional<Attr> entry = catalog.entry(name);
-    long inode = entry.map(Attr::inode).orElse(0L);
-    NodeType present = entry.map(Attr::nodeType).orElse(null);
-    Attr source = catalog.get(snapshot);
-    Policy policy = Policy.parse(source.policy());
-    if (present == null) {
-      renamer.requireFinished(name);
-    }
-    catalog.awaitAbsorbed(snapshot);
-    if (SnapshotIds.isFrozen(source.inode())) {
-      awaitProtectedSnapshots(name);
-    }
-    Optional<VolumeRef> kept = Optional.empty();
-    try (LeasedLog old =
-            present == NodeType.FILE
-                ? leases.acquireUnused(name, inode, LeaseAcquirer.DETACH_WAIT)
-                : null;
-        UnfinishedLog file = new UnfinishedLog(catalog, name);
-        LeasedLog log =
-            leases.acquireUnpublished(
-                name,
-                catalog
-                    .guard(name, inode)
-                    .call(() ->
-                        new LogDerivation(catalog).derive(snapshot, source.inode(), name, file)))) {
-      // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
-      Volume.open(log, VolumeConfig.offline(catalog.world, VolumeConfig.DEFAULT_MEMORY_BYTES))
-          .skipLogTo(longestLog(name, old == null ? 0 : old.size(), policy));
-      if (old != null) {
-        new LogDerivation(catalog).passOn(old.inode(), log.inode());
-        kept = old.guard(name).call(keeper::run);
-        file.replace(name, old.guard(name));
-      } else if (present == NodeType.DIRECTORY) {
-        String aside = catalog.temporaryName(name);
-        catalog
-            .guard(name, inode)
-            .run(() ->
-                catalog.fs.rename(
-                    file.directory, name.toString(), file.directory, aside, true, false));
-        file.publish(name);
-      } else if (present == null) {
-        file.publish(name);
-      } else {
-        file.replace(name, catalog.guard(name, inode));
+    Attr old = catalog.find(name).orElse(null);
+    long source = catalog.get(snapshot).inode();
+    VolumeRow volume =
+        old != null && catalog.hasRows() ? catalog.requireRow(name, old.inode()).row() : null;
+    boolean hasState =
+        old != null && (old.size() > 0 || (volume != null && volume.content().volumeBytes() > 0));
+    VolumeCommand.Keep keep = old != null && hasState ? keep(name, old, present) : null;
+
+    if (volume != null
+        && !SnapshotIds.isFrozen(source)
+        && new AbsorptionWait(catalog, source)
+            .briefly(() -> catalog.requireSame(snapshot, source).size() == 0)) {
+      var _ =
+          leases.await(
+              volume.log(),
+              LeaseSource.DETACH_WAIT,
+              () ->
+                  catalog
+                      .guard(name, volume.log())
+                      .call(() ->
+                          catalog.change(
+                              new VolumeCommand.RollBackVolume(
+                                  volume.id(), volume.log(), source, keep))));
+    } else {
+      try (LeasedLog replaced =
+              old == null
+                  ? null
+                  : leases.acquireUnused(name, old.inode(), LeaseSource.DETACH_WAIT);
+          Drafts.Scope copy =
+              new Drafts.Scope(
+                  drafts.copy(
+                      snapshot,
+                      source,
+                      drafts.spec(name, old == null ? "" : old.policy()),
+                      false))) {
+        copy.draft().publish(replaced, keep, null);
       }
-      return kept;
-    } catch (AshlarException e) {
-      if (kept.isEmpty() || e.reason() == ErrorReason.TARGET_CHANGED) {
-        throw e;
-      }
-      throw new AshlarException(
-          e.code(),
-          e.getMessage() + "; the snapshot " + kept.get() + " keeps the previous state",
-          e);
     }
+    return Optional.ofNullable(keep).map(kept -> new VolumeRef(name.volume(), kept.name()));
   }
 
-  /** The masters give a volume a new store only once its locked snapshots are in another. */
-  private void awaitProtectedSnapshots(VolumeRef name) throws AshlarException {
-    Set<VolumeRef> guarded = catalog.protections(name + "@").keySet();
-    for (MasterReply.Entry entry : catalog.snapshots(name)) {
-      Optional<VolumeRef> snapshot = VolumeRef.tryParse(entry.name()).filter(guarded::contains);
-      if (snapshot.isPresent() && !LogHead.isStub(entry.attr().size())) {
-        catalog.awaitAbsorbed(snapshot.get());
-      }
+  private VolumeCommand.@Nullable Keep keep(VolumeRef name, Attr log, Present present)
+      throws AshlarException {
+    if (present == Present.DISCARD) {
+      return null;
     }
-  }
-
-  /** The length of the longest log of a volume, ignoring any over half the maximum file size. */
-  private long longestLog(VolumeRef name, long liveBytes, Policy policy) throws AshlarException {
-    return LongStream.concat(
-            LongStream.of(liveBytes),
-            catalog.snapshots(name).stream().mapToLong(entry -> entry.attr().size()))
-        .filter(bytes -> bytes < policy.chunkBytes() * (Integer.MAX_VALUE / 2))
-        .max()
-        .orElse(0);
+    Catalog catalog = drafts.leases().catalog();
+    boolean safety = present == Present.KEEP_BRIEFLY;
+    if (safety) {
+      new KeepPolicy(catalog).requireKeepable(name, log, ACTION);
+    }
+    List<String> taken = catalog.snapshots(name).stream().map(each -> each.row().name()).toList();
+    return new VolumeCommand.Keep(
+        SnapshotNames.unused(
+            safety ? Catalog.SAFETY_PREFIX : TreeRestore.SAFETY_PREFIX,
+            catalog.world.wallMs(),
+            taken),
+        safety);
   }
 }

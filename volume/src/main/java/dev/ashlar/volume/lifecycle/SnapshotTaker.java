@@ -1,16 +1,13 @@
 package dev.ashlar.volume.lifecycle;
 
 import dev.ashlar.client.Guard;
-import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
-import dev.ashlar.volume.files.FrozenFiles;
 import dev.ashlar.volume.previous.PreviousRelease;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -59,7 +56,7 @@ public record SnapshotTaker(Catalog catalog) {
           "One snapshot can have 1 to " + MAX_VOLUMES + " volumes, not " + snapshots.size());
     }
     long directory = catalog.directory();
-    List<FrozenFiles.Source> sources = new ArrayList<>();
+    List<ExtentCommand.Freeze.File> sources = new ArrayList<>();
     Guard sameVolumes = catalog.fs.guard();
     Set<String> volumes = new HashSet<>();
     for (VolumeRef snapshot : snapshots) {
@@ -72,18 +69,11 @@ public record SnapshotTaker(Catalog catalog) {
       var _ = catalog.get(snapshot.withoutSnapshot());
       // A schedule runs with a master's rights, so a link under the name must not be followed.
       long inode = catalog.fs.lookup(directory, snapshot.volume()).inode();
-      sources.add(new FrozenFiles.Source(inode, snapshot.toString()));
+      sources.add(new ExtentCommand.Freeze.File(inode, snapshot.toString()));
       sameVolumes = sameVolumes.named(directory, snapshot.volume(), inode);
     }
-    List<Attr> files;
-    if (sources.size() == 1 && !catalog.hasStores()) {
-      StageOptions options = StageOptions.DEFAULT.withMode(Catalog.FILE_MODE).withReplace(false);
-      FrozenFiles.Source source = sources.getFirst();
-      files = List.of(catalog.fs.cloneFile(source.inode(), directory, source.name(), options));
-    } else {
-      files = sameVolumes.call(() -> new FrozenFiles(catalog.fs).freeze(directory, sources));
-    }
-    if (!catalog.hasStores() || PreviousRelease.ignoresGuards(catalog.fs)) {
+    List<Attr> files = sameVolumes.call(() -> catalog.freeze(sources));
+    if (PreviousRelease.ignoresGuards(catalog.fs)) {
       requireSameVolumes(snapshots, sources, files);
     }
     return files;
@@ -91,17 +81,21 @@ public record SnapshotTaker(Catalog catalog) {
 
   private void remove(List<VolumeRef> snapshots, List<Attr> files) throws AshlarException {
     for (int i = 0; i < snapshots.size(); i++) {
-      catalog.unlinkIfPresent(new MasterReply.Entry(snapshots.get(i).toString(), files.get(i)));
+      String name = snapshots.get(i).toString();
+      var _ =
+          catalog
+              .guard(snapshots.get(i), files.get(i).inode())
+              .attempt(() -> catalog.fs.unlink(catalog.directory(), name));
     }
   }
 
   /** Where the masters check no guard, a concurrent removal sees the snapshots, or is seen here. */
   private void requireSameVolumes(
-      List<VolumeRef> snapshots, List<FrozenFiles.Source> sources, List<Attr> files)
+      List<VolumeRef> snapshots, List<ExtentCommand.Freeze.File> sources, List<Attr> files)
       throws AshlarException {
     for (int i = 0; i < snapshots.size(); i++) {
       VolumeRef volume = snapshots.get(i).withoutSnapshot();
-      if (catalog.entry(volume).map(Attr::inode).orElse(0L) != sources.get(i).inode()) {
+      if (catalog.find(volume).map(Attr::inode).orElse(0L) != sources.get(i).source()) {
         remove(snapshots, files);
         throw new AshlarException(
             ErrorCode.NOT_FOUND,

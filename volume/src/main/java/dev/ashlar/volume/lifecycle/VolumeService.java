@@ -2,25 +2,23 @@ package dev.ashlar.volume.lifecycle;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Snapshots;
-import dev.ashlar.client.transfer.TreeRestore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.damage.LostPiece;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.protocol.internal.names.OutgrownPolicies;
-import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.internal.volume.VolumeRefusals;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.VolumeCommand;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.attachment.Attacher;
+import dev.ashlar.volume.attachment.Leases;
 import dev.ashlar.volume.catalog.Catalog;
-import dev.ashlar.volume.catalog.UnfinishedLog;
 import dev.ashlar.volume.catalog.VolumeInfo;
-import dev.ashlar.volume.catalog.VolumeManagers;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Salvage;
@@ -30,16 +28,16 @@ import dev.ashlar.volume.files.LossFinder;
 import dev.ashlar.volume.inspection.Inspector;
 import dev.ashlar.volume.inspection.VolumeDetails;
 import dev.ashlar.volume.inspection.VolumeDiff;
-import dev.ashlar.volume.lease.ClientRegistry;
-import dev.ashlar.volume.lease.ForcedDetach;
-import dev.ashlar.volume.lease.LeaseAcquirer;
+import dev.ashlar.volume.inspection.VolumeUsers;
+import dev.ashlar.volume.lease.Holder;
+import dev.ashlar.volume.lease.LeaseSource;
 import dev.ashlar.volume.lease.LeasedLog;
-import dev.ashlar.volume.lease.WriterRole;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -51,8 +49,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The operations on the volumes of a cluster. Each volume is one log file, whose lease admits one
- * writer. Snapshots and clones are logs too, which share their data through a store. Thread-safe.
+ * The operations on the volumes of a cluster. Each volume has a row and a log, whose lease admits
+ * one writer. Snapshots and clones are logs too, which share their data through a store.
+ * Thread-safe.
  */
 public final class VolumeService {
   private static final Logger LOG = LoggerFactory.getLogger(VolumeService.class);
@@ -60,13 +59,10 @@ public final class VolumeService {
   private final Catalog catalog;
   private final AshlarFileSystem fs;
   private final World world;
-  private final LeaseAcquirer leases;
+  private final Leases leases;
   private final Attacher attacher;
-  private final Renamer renamer;
+  private final Drafts drafts;
   private final Duration ioTimeout;
-
-  /** The manager of new volumes; empty for none. */
-  private final String manager;
 
   /** The initial content of a volume. */
   @FunctionalInterface
@@ -84,18 +80,19 @@ public final class VolumeService {
   }
 
   /**
-   * @param manager is {@linkplain VolumeManagers assigned} the new volumes and clones; may be empty
+   * @param manager is {@linkplain VolumeSettings#assign assigned} the new volumes and clones; may
+   *     be empty
    */
   public VolumeService(
       AshlarFileSystem fs, World world, String process, Duration ioTimeout, String manager) {
-    this.manager = manager;
+
     this.fs = fs;
     this.world = world;
     this.ioTimeout = ioTimeout;
     catalog = new Catalog(fs, world);
-    leases = new LeaseAcquirer(catalog, WriterRole.of(process));
+    leases = new Leases(new Holder(catalog, process));
     attacher = new Attacher(leases, ioTimeout);
-    renamer = new Renamer(catalog, leases);
+    drafts = new Drafts(leases, manager);
   }
 
   /** Fails if the cluster cannot be reached, or is too old. */
@@ -161,38 +158,37 @@ public final class VolumeService {
    */
   public void create(VolumeRef name, long size, String policy) throws IOException {
     Volume.checkSize(size);
-    create(name, policy, _ -> size);
+    name.requireVolume();
+    if (catalog.hasRows()) {
+      var _ = catalog.change(new VolumeCommand.CreateVolume(drafts.spec(name, policy), size));
+    } else {
+      create(name, policy, _ -> size);
+    }
   }
 
   /** Creates a volume that appears only once all of its content is durable. */
   public void create(VolumeRef name, String policy, Content content) throws IOException {
     name.requireVolume();
-    requireSupport();
     catalog.requireAbsent(name);
-    renamer.requireFinished(name);
-    try (UnfinishedLog file = new UnfinishedLog(catalog, name)) {
-      long inode = fs.mknod(file.directory, file.name, Catalog.FILE_MODE, policy).inode();
-      if (!policy.isEmpty()) {
-        fs.setxattr(inode, OutgrownPolicies.CHOSEN_XATTR, new byte[] {1}, false, false);
-      }
-      LeasedLog log = leases.acquireUnpublished(name, inode);
-      try (AttachedVolume volume = attacher.attachEmpty(name, log)) {
+    try (Drafts.Scope scope = new Drafts.Scope(drafts.blank(drafts.spec(name, policy), false))) {
+      try (AttachedVolume volume =
+          attacher.attachEmpty(name, leases.acquire(name, scope.draft()))) {
         volume.resize(content.writeTo(volume));
       }
-      publish(file, inode, name);
+      scope.draft().publish(null, null, null);
     }
   }
 
-  private void publish(UnfinishedLog file, long inode, VolumeRef name) throws AshlarException {
-    if (!manager.isEmpty()) {
-      managers().assign(name, inode, manager);
-    }
-    renamer.requireFinished(name); // another volume may have come and gone during a long import
-    file.publish(name);
+  public VolumeSettings settings() {
+    return new VolumeSettings(leases);
   }
 
-  public VolumeManagers managers() {
-    return new VolumeManagers(catalog);
+  public Fences fences() {
+    return new Fences(catalog);
+  }
+
+  public Drafts drafts() {
+    return drafts;
   }
 
   /** Attaches a volume for writing. Waits for the lease of a dead writer to expire. */
@@ -203,34 +199,16 @@ public final class VolumeService {
     return attacher.attach(name, leases.acquireAfterWriter(name), memoryBytes);
   }
 
-  /**
-   * Fences the writer of a volume, alive or not, and disconnects the clients that may write. Writes
-   * that were not durable are lost.
-   */
+  /** See {@link Fences#detach}. */
   public void detachByForce(VolumeRef name) throws AshlarException {
-    new ForcedDetach(catalog).run(name);
-  }
-
-  /** Like {@link #detachByForce(VolumeRef)}, but only the volume of this {@link #identity}. */
-  public void detachByForce(VolumeRef name, long identity) throws AshlarException {
-    catalog.guard(name, identity).run(() -> new ForcedDetach(catalog).run(name));
-  }
-
-  /**
-   * Like {@link #detachByForce(VolumeRef)}, and removes a symbolic link that stands for the
-   * writer's right to the volume. That is one change, which fails with CONFLICT unless the link
-   * still has this inode.
-   */
-  public void detachByForce(VolumeRef name, long directory, String link, long linkInode)
-      throws AshlarException {
-    new ForcedDetach(catalog).run(name, new Command.Unlink(directory, link), linkInode);
+    var _ = fences().detach(name, identity(name));
   }
 
   /** Whether a process writes a volume, or has a client that may. This asks only the masters. */
   public boolean hasWriter(VolumeRef name) throws AshlarException {
-    long inode = identity(name);
-    return catalog.writer(inode).isPresent()
-        || new ClientRegistry(catalog).writableClient(inode).isPresent();
+    VolumeUsers users = VolumeUsers.of(catalog, identity(name));
+    return users.writer() != null
+        || users.clients().stream().anyMatch(client -> !client.readOnly());
   }
 
   /** When each snapshot of a volume was taken, by its short name. This asks only the masters. */
@@ -284,6 +262,9 @@ public final class VolumeService {
           ErrorCode.DATA_LOST, name.title() + " is damaged. " + info.damage());
     }
     long current = info.sizeBytes();
+    if (size != current) {
+      catalog.roles(name).requireNoCopy();
+    }
     if (size > current) {
       grow(name, inode, size);
     } else if (size < current) {
@@ -299,46 +280,42 @@ public final class VolumeService {
                 + " bytes destroys the data at its end;"
                 + " shrink its file system first, then add --force");
       }
-      catalog.removeAttribute(inode, Catalog.GROW_TO);
+      settings().requestSize(name, inode, 0);
       try (AttachedVolume volume =
-          attacher.attach(name, leases.acquireUnused(name, inode, LeaseAcquirer.DETACH_WAIT))) {
+          attacher.attach(name, leases.acquireUnused(name, inode, LeaseSource.DETACH_WAIT))) {
         volume.resize(size);
       }
     }
   }
 
   private void grow(VolumeRef name, long inode, long size) throws AshlarException {
-    Deadline deadline = new Deadline(world, LeaseAcquirer.TAKEOVER_WAIT);
-    catalog.setAttribute(inode, Catalog.GROW_TO, Long.toString(size));
+    Deadline deadline = new Deadline(world, LeaseSource.TAKEOVER_WAIT);
+    settings().requestSize(name, inode, size);
     try {
       do {
-        applyGrowth(name, inode);
+        // This changes no block, so it fences no client. If a gateway has the lease or takes it,
+        // that applies the request.
+        Optional<LeasedLog> log = leases.tryClean(name, inode);
+        if (log.isPresent()) {
+          Calls.attempt(() -> attacher.attach(name, log.get()).close(), ErrorCode.LEASE_LOST);
+        }
         long reached = info(name).sizeBytes();
         var _ = catalog.requireSame(name, inode);
         if (reached >= size) {
           return;
         }
       } while (deadline.pause());
-      throw leases.inUseError(name);
+      throw new AshlarException(
+          ErrorCode.LEASE_LOST,
+          VolumeRefusals.inUse(
+              name.volume(),
+              Objects.requireNonNullElse(VolumeUsers.of(catalog, inode).writer(), "another process")
+                  + ", which has not grown it",
+              false));
     } catch (AshlarException e) {
-      catalog.removeAttribute(inode, Catalog.GROW_TO);
+      Calls.attempt(
+          () -> settings().requestSize(name, inode, 0), ErrorCode.CONFLICT, ErrorCode.NOT_FOUND);
       throw e;
-    }
-  }
-
-  /**
-   * Applies a resize request by attaching the volume. If a client is connected, it attaches as the
-   * cleaner, so that the client does not mistake it for another writer.
-   */
-  private void applyGrowth(VolumeRef name, long inode) throws AshlarException {
-    Attacher own =
-        new ClientRegistry(catalog).writableClient(inode).isPresent()
-            ? attacher.as(WriterRole.CLEANER)
-            : attacher;
-    Optional<LeasedLog> log = own.leases().tryAcquire(name, inode);
-    if (log.isPresent()) {
-      // If the client's gateway takes over, it applies the request.
-      Calls.attempt(() -> own.attach(name, log.get()).close(), ErrorCode.LEASE_LOST);
     }
   }
 
@@ -353,9 +330,9 @@ public final class VolumeService {
   /** The same, but fails with CONFLICT unless the name still has this {@link #identity}. */
   public void remove(VolumeRef name, long identity) throws AshlarException {
     if (name.isSnapshot()) {
-      new Remover(catalog, leases).removeSnapshot(name, identity);
+      new Remover(leases).removeSnapshot(name, identity);
     } else {
-      new Remover(catalog, leases).removeVolume(name, identity, false);
+      var _ = new Remover(leases).remove(name, identity, VolumeCommand.Disposal.DELETE, false);
     }
   }
 
@@ -366,27 +343,31 @@ public final class VolumeService {
 
   /** The same, but fails with CONFLICT unless the name still has this {@link #identity}. */
   public void removeWithSnapshots(VolumeRef name, long identity) throws AshlarException {
-    new Remover(catalog, leases).removeVolume(name, identity, true);
+    var _ = new Remover(leases).remove(name, identity, VolumeCommand.Disposal.DELETE, true);
   }
 
-  /** Removes a read-only copy, if it exists, but neither its snapshots nor its role. */
+  /** Removes a read-only copy, if it exists, with its last round and its role. */
   public void removeCopy(VolumeRef name) throws AshlarException {
-    new Remover(catalog, leases).removeCopy(name);
+    if (catalog.find(name).orElse(null) instanceof Attr log) {
+      var _ =
+          new Remover(leases).remove(name, log.inode(), VolumeCommand.Disposal.DELETE_COPY, true);
+    }
   }
 
   /** Removes volumes so that they can be brought back. */
   public KeptVolumes kept() {
-    return new KeptVolumes(catalog, leases);
+    return new KeptVolumes(leases);
   }
 
   /** The snapshot that the volume with this {@link #identity} was cloned from, if it is a clone. */
-  public Optional<VolumeRef> origin(long identity) throws AshlarException {
-    return catalog.attribute(identity, Catalog.ORIGIN).flatMap(VolumeRef::tryParse);
+  public Optional<VolumeRef> origin(VolumeRef name, long identity) throws AshlarException {
+    return Optional.ofNullable(catalog.describe(name, identity).origin())
+        .map(origin -> new VolumeRef(origin.volumeName(), origin.snapshot()));
   }
 
-  /** Renames a detached volume and its snapshots. After an interruption, repeat the call. */
+  /** Renames an unused volume and its snapshots. */
   public void rename(VolumeRef from, VolumeRef to) throws AshlarException {
-    renamer.rename(from, to);
+    new Remover(leases).rename(from, to);
   }
 
   /** Takes a crash-consistent snapshot that contains every write flushed before this call. */
@@ -484,20 +465,17 @@ public final class VolumeService {
   /** Creates a writable volume that shares the data of a snapshot. */
   public void cloneSnapshot(VolumeRef snapshot, VolumeRef name) throws AshlarException {
     snapshot.requireSnapshot();
+    cloneSnapshot(snapshot, identity(snapshot), name);
+  }
+
+  /**
+   * The same for the snapshot with this {@link #identity}, which may be that of a directory that
+   * another of its name hides.
+   */
+  public void cloneSnapshot(VolumeRef snapshot, long identity, VolumeRef name)
+      throws AshlarException {
     name.requireVolume();
-    catalog.requireAbsent(name);
-    renamer.requireFinished(name);
-    long source = identity(snapshot);
-    catalog.awaitAbsorbed(snapshot);
-    try (UnfinishedLog file = new UnfinishedLog(catalog, name)) {
-      // Another volume that got the name would be able to read the links to the store.
-      long inode =
-          catalog
-              .guard(name, 0)
-              .call(() -> new LogDerivation(catalog).derive(snapshot, source, name, file));
-      catalog.setAttribute(inode, Catalog.ORIGIN, snapshot.toString());
-      publish(file, inode, name);
-    }
+    new Cloner(drafts).run(snapshot, identity, name);
   }
 
   /**
@@ -505,8 +483,7 @@ public final class VolumeService {
    * All snapshots are kept.
    */
   public void rollback(VolumeRef snapshot) throws AshlarException {
-    snapshot.requireSnapshot();
-    var _ = new Rollback(catalog, leases, renamer).run(snapshot, Optional::empty);
+    var _ = new Rollback(drafts).run(snapshot, Rollback.Present.DISCARD);
   }
 
   /**
@@ -515,28 +492,12 @@ public final class VolumeService {
    * nothing, if the state cannot be kept. The result is empty if the volume's file was deleted.
    */
   public Optional<VolumeRef> rollbackWithSafety(VolumeRef snapshot) throws AshlarException {
-    snapshot.requireSnapshot();
-    return new Rollback(catalog, leases, renamer)
-        .run(
-            snapshot,
-            () -> Optional.of(new SafetySnapshots(catalog).take(snapshot.withoutSnapshot())));
+    return new Rollback(drafts).run(snapshot, Rollback.Present.KEEP_BRIEFLY);
   }
 
   /** Like {@link #rollback}, but keeps the present state in a new snapshot, which it returns. */
   public Optional<VolumeRef> restore(VolumeRef snapshot) throws AshlarException {
-    snapshot.requireSnapshot();
-    List<String> taken = names().stream().map(VolumeRef::snapshot).toList();
-    VolumeRef safety =
-        new VolumeRef(
-            snapshot.volume(),
-            SnapshotNames.unused(TreeRestore.SAFETY_PREFIX, catalog.world.wallMs(), taken));
-    return new Rollback(catalog, leases, renamer)
-        .run(
-            snapshot,
-            () -> {
-              snapshot(safety);
-              return Optional.of(safety);
-            });
+    return new Rollback(drafts).run(snapshot, Rollback.Present.KEEP);
   }
 
   /** Gives up the lost part of a volume's journal, if there is one, and describes the outcome. */
@@ -546,7 +507,7 @@ public final class VolumeService {
 
   /** The same for the volume with this {@link #identity}. */
   public Optional<String> salvageJournal(VolumeRef name, long identity) throws AshlarException {
-    return new Salvager(catalog, leases).salvageJournal(name, identity);
+    return new Salvager(catalog, drafts).salvageJournal(name, identity);
   }
 
   /**
@@ -565,7 +526,7 @@ public final class VolumeService {
   public Optional<Salvage.Report> salvage(
       VolumeRef name, long identity, boolean keepLaterWrites, LongConsumer progress)
       throws AshlarException {
-    return new Salvager(catalog, leases).salvage(name, identity, keepLaterWrites, progress);
+    return new Salvager(catalog, drafts).salvage(name, identity, keepLaterWrites, progress);
   }
 
   /** The path of the volume in a locked snapshot of a directory that has the same name, if any. */

@@ -1,5 +1,6 @@
 package dev.ashlar.volume.log;
 
+import dev.ashlar.protocol.message.LogState;
 import java.nio.ByteBuffer;
 
 /**
@@ -33,5 +34,14 @@ public record LogBase(long store, Epoch epoch, long floor) {
 
   public static LogBase decode(ByteBuffer in) {
     return new LogBase(in.getLong(), new Epoch(in.getLong()), in.getLong());
+  }
+
+  public static LogBase of(LogState.Base base) {
+    return new LogBase(base.store(), new Epoch(base.epoch()), base.floor());
+  }
+
+  /** The form in which the masters store it. */
+  public LogState.Base toRow() {
+    return new LogState.Base(store, epoch.id(), floor);
   }
 }

@@ -1,4 +1,4 @@
-/** Reads the volumes that earlier releases have stored in another way. */
+/** Reads the names and attributes in which releases up to 0.7.0 described their volumes. */
 @NullMarked
 package dev.ashlar.volume.migration;
 

@@ -6,7 +6,10 @@ import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
+import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.volume.attachment.Leases;
 import dev.ashlar.volume.catalog.Catalog;
+import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.FreeSpace;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
@@ -14,7 +17,6 @@ import dev.ashlar.volume.files.BaseNotice;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.PinnedLog;
 import dev.ashlar.volume.keeper.StoreKeeper;
-import dev.ashlar.volume.lease.LeaseAcquirer;
 import dev.ashlar.volume.lease.LeasedLog;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.store.Store;
@@ -26,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * redundancy. It also moves a volume that no gateway has attached onto its new base, which the
  * volume's writer would otherwise do.
  */
-record DetachedVolumes(Catalog catalog, LeaseAcquirer leases, VolumeCensus census)
+record DetachedVolumes(Catalog catalog, Leases leases, VolumeCensus census)
     implements StoreKeeper.Cluster {
   static final long MEMORY_BYTES = 16 << 20;
 
@@ -34,11 +36,6 @@ record DetachedVolumes(Catalog catalog, LeaseAcquirer leases, VolumeCensus censu
   static final long MAX_REPLAY_BYTES = 128 << 20;
 
   private static final Duration SLICE = Duration.ofSeconds(1);
-
-  @Override
-  public boolean hasStores() throws AshlarException {
-    return catalog.hasStores();
-  }
 
   @Override
   public FreeSpace space(Policy policy) throws AshlarException {
@@ -61,14 +58,13 @@ record DetachedVolumes(Catalog catalog, LeaseAcquirer leases, VolumeCensus censu
   }
 
   @Override
-  public StoreKeeper.Update update(String volume, long inode) throws AshlarException {
-    BaseNotice notice = BaseNotice.read(catalog.fs, inode).orElse(null);
-    if (notice == null) {
-      return StoreKeeper.Update.DONE;
-    }
-    LogHead head = LogHead.read(catalog.fs, catalog.world, inode);
-    boolean behind = notice.appliesTo(head.base(), head.bytes());
-    if (!behind && !hasObsoleteSegments(inode, head.base())) {
+  public StoreKeeper.Update update(VolumeReply.Volume volume) throws AshlarException {
+    long inode = volume.row().log();
+    BaseNotice notice = BaseNotice.of(volume.row().content()).orElse(null);
+    LogHead head = LogHead.read(catalog.access(VolumeRef.of(volume.row()), inode));
+    LogBase next =
+        notice != null && notice.appliesTo(head.base(), head.bytes()) ? notice.base() : null;
+    if (next == null && !hasObsoleteSegments(inode, head.base())) {
       return StoreKeeper.Update.DONE;
     }
     VolumeCensus.Entry entry = census.entry(inode);
@@ -86,11 +82,11 @@ record DetachedVolumes(Catalog catalog, LeaseAcquirer leases, VolumeCensus censu
     try (PinnedLog trial = catalog.pin(entry.name, inode)) {
       var _ = Volume.openReadOnly(trial, config, MAX_REPLAY_BYTES);
     }
-    try (LeasedLog log = leases.tryAcquire(entry.name, inode).orElse(null)) {
+    try (LeasedLog log = leases.tryClean(entry.name, inode).orElse(null)) {
       if (log == null || log.size() != head.bytes()) {
         return StoreKeeper.Update.WAITING;
       }
-      slice(log, config, behind ? notice.base() : null);
+      slice(log, config, next);
       return log.size() > head.bytes() ? StoreKeeper.Update.ADVANCED : StoreKeeper.Update.DONE;
     }
   }

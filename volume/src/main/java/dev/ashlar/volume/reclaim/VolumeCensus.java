@@ -5,11 +5,11 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.HealthReport;
-import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.volume.attachment.SharedLog;
 import dev.ashlar.volume.catalog.Catalog;
+import dev.ashlar.volume.catalog.LogStatus;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.files.PinnedLog;
 import dev.ashlar.volume.log.Footer;
@@ -20,13 +20,13 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
+import java.util.Objects;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The size and garbage of every volume. An update lists the directory and reads the last footer of
- * only those logs that have changed. For one thread.
+ * The size and garbage of every volume. An update reads the last footer of only those logs that
+ * have changed. For one thread.
  */
 final class VolumeCensus {
 
@@ -45,6 +45,9 @@ final class VolumeCensus {
   static final class Entry {
     VolumeRef name;
     Attr file;
+
+    /** Null in a copy of the directory, and before the conversion. */
+    VolumeReply.@Nullable Volume row;
 
     SharedLog.Bounds shared = SharedLog.Bounds.UNKNOWN;
 
@@ -118,26 +121,22 @@ final class VolumeCensus {
         entries().stream().mapToLong(usedBytes).sum());
   }
 
-  /**
-   * Stops after a few seconds and leaves the remaining logs to the next update.
-   *
-   * @param mayClean whether to find out what the logs share, which is recorded on them
-   */
-  void update(List<MasterReply.Entry> listing, boolean mayClean) throws AshlarException {
+  /** A live volume. */
+  record Listed(VolumeRef name, Attr file, VolumeReply.@Nullable Volume row) {}
+
+  /** Stops after a few seconds and leaves the remaining logs to the next update. */
+  void update(List<Listed> listing) throws AshlarException {
     Map<Long, Entry> present = new LinkedHashMap<>();
     long allFiles = 0;
-    for (MasterReply.Entry listed : listing) {
-      Optional<VolumeRef> name = VolumeRef.tryParse(listed.name());
-      Attr file = listed.attr();
-      allFiles = 31 * allFiles + file.inode();
-      if (name.isPresent() && !name.get().isSnapshot() && file.type() == FileType.FILE) {
-        Entry entry =
-            entries.getOrDefault(
-                file.inode(), new Entry(name.get(), file, catalog.world.nanoTime()));
-        entry.name = name.get();
-        entry.file = file;
-        present.put(file.inode(), entry);
-      }
+    for (Listed listed : listing) {
+      allFiles = 31 * allFiles + listed.file.inode();
+      Entry entry =
+          entries.getOrDefault(
+              listed.file.inode(), new Entry(listed.name, listed.file, catalog.world.nanoTime()));
+      entry.name = listed.name;
+      entry.file = listed.file;
+      entry.row = listed.row;
+      present.put(listed.file.inode(), entry);
     }
     entries = present;
     Deadline deadline = new Deadline(catalog.world, MAX_UPDATE);
@@ -149,11 +148,20 @@ final class VolumeCensus {
         if (!entry.isSettled() && !deadline.expired()) {
           refresh(entry);
         }
-        if (mayClean && entry.garbageBytes > 0 && entry.isSettled() && !deadline.expired()) {
+        if (entry.row instanceof VolumeReply.Volume row
+            && entry.garbageBytes > 0
+            && entry.isSettled()
+            && !deadline.expired()) {
           long inputs =
-              31 * (31 * allFiles + entry.file.size()) + catalog.frozenLogBytes(entry.file.inode());
+              Objects.hash(
+                  allFiles,
+                  entry.file.size(),
+                  row.frozenBytes(),
+                  row.row().content().sharedBytes(),
+                  catalog.frozenLogBytes(entry.file.inode()));
           if (inputs != entry.sharedInputs) {
-            entry.shared = new SharedLog(catalog, entry.file.inode()).bounds(entry.name, true);
+            entry.shared =
+                new SharedLog(catalog, entry.file.inode()).bounds(LogStatus.of(row), true);
             entry.sharedInputs = inputs;
             entry.refreshedNs = catalog.world.nanoTime();
           }
@@ -172,7 +180,10 @@ final class VolumeCensus {
       return;
     }
     entry.refreshedNs = now;
-    entry.unleased = catalog.fs.leaseHolder(entry.file.inode()).isEmpty();
+    entry.unleased =
+        entry.row != null
+            ? entry.row.leaseHost() == null
+            : catalog.fs.leaseHolder(entry.file.inode()).isEmpty();
     entry.unleasedNs = now;
     if (entry.logSizeAtLastRead != entry.file.size() && (entry.unleased || due)) {
       entry.nextReadNs = now + REREAD_NS;
@@ -190,7 +201,7 @@ final class VolumeCensus {
       entry.usedBytes = last.mappedBlocks() * BLOCK_BYTES;
       entry.garbageBytes = (last.logBlocks() - last.mappedBlocks()) * BLOCK_BYTES;
       entry.endsWithCheckpoint = last.endsCheckpoint();
-      entry.logSizeAtLastRead = log.size();
+      entry.logSizeAtLastRead = log.reader().size();
     }
   }
 }

@@ -3,29 +3,34 @@ package dev.ashlar.volume.reclaim;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.HealthReport;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorRequest.VolumeBacklog;
+import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.volume.attachment.Leases;
 import dev.ashlar.volume.attachment.SharedLog;
 import dev.ashlar.volume.catalog.Catalog;
+import dev.ashlar.volume.catalog.LogStatus;
+import dev.ashlar.volume.catalog.VolumeInfo;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.conversion.Conversion;
 import dev.ashlar.volume.engine.DefragmentationPass;
 import dev.ashlar.volume.engine.FreeSpace;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.files.PinnedLog;
+import dev.ashlar.volume.inspection.VolumeUsers;
 import dev.ashlar.volume.keeper.StoreKeeper;
-import dev.ashlar.volume.lease.ClientRegistry;
-import dev.ashlar.volume.lease.LeaseAcquirer;
+import dev.ashlar.volume.lease.Holder;
 import dev.ashlar.volume.lease.LeasedLog;
-import dev.ashlar.volume.lease.WriterRole;
-import dev.ashlar.volume.lifecycle.AbandonedLogs;
-import dev.ashlar.volume.lifecycle.KeptVolumes;
-import dev.ashlar.volume.lifecycle.SafetySnapshots;
+import dev.ashlar.volume.lifecycle.Expiry;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -63,11 +68,10 @@ public final class VolumeReclaimer {
 
   private final Catalog catalog;
   private final World world;
-  private final LeaseAcquirer leases;
+  private final Leases leases;
   private final VolumeCensus census;
   private final StoreKeeper stores;
-  private final SafetySnapshots safety;
-  private final KeptVolumes kept;
+  private final Conversion conversion;
 
   // By inode.
   private final Map<Long, Inputs> clean = new HashMap<>();
@@ -79,11 +83,10 @@ public final class VolumeReclaimer {
   public VolumeReclaimer(AshlarFileSystem fs, World world) {
     this.world = world;
     catalog = new Catalog(fs, world);
-    leases = new LeaseAcquirer(catalog, WriterRole.CLEANER);
+    leases = new Leases(new Holder(catalog, VolumeFiles.CLEANER_PROCESS));
     census = new VolumeCensus(catalog);
-    safety = new SafetySnapshots(catalog);
-    kept = new KeptVolumes(catalog, leases);
-    stores = new StoreKeeper(fs, world, new DetachedVolumes(catalog, leases, census));
+    conversion = new Conversion(catalog);
+    stores = new StoreKeeper(catalog, new DetachedVolumes(catalog, leases, census));
   }
 
   /** The sizes of all volumes as of the last round. */
@@ -93,7 +96,9 @@ public final class VolumeReclaimer {
 
   /** Counts an overwrite twice until it has been absorbed. */
   private long usedBytes(VolumeCensus.Entry entry) {
-    return Math.min(entry.sizeBytes, entry.usedBytes + stores.mappedBytes(entry.name.volume()));
+    return Math.min(
+        entry.sizeBytes,
+        entry.usedBytes + (entry.row == null ? 0 : stores.mappedBytes(entry.row.row().id())));
   }
 
   /** How much the volumes on SSDs can still grow, as of the last round. */
@@ -117,6 +122,7 @@ public final class VolumeReclaimer {
   /** The volumes that could not be read or cleaned at the last attempt. */
   public Map<String, Exception> failures() {
     Map<String, Exception> failures = stores.failures();
+    failures.putAll(conversion.failures());
     for (VolumeCensus.Entry entry : census.entries()) {
       if (entry.failure != null) {
         failures.put("volume " + entry.name, entry.failure);
@@ -130,18 +136,35 @@ public final class VolumeReclaimer {
    * the next round.
    */
   public Duration round() throws AshlarException {
-    Attr directory = catalog.findDirectory().orElse(null);
-    List<MasterReply.Entry> listing = catalog.entries("");
-    boolean isCopy = !listing.isEmpty() && catalog.isCopy();
-    census.update(listing, !isCopy);
-    if (isCopy) {
+    VolumeReply.Page page = catalog.rows();
+    VolumeReply.Directory directory = page.directory();
+    boolean hasFiles =
+        directory != null
+            && (directory.strays() > 0 || directory.suspended() || !page.volumes().isEmpty());
+    if (!catalog.hasRows() || (hasFiles && catalog.isCopy())) {
+      census.update(
+          catalog.entries("").stream()
+              .filter(entry ->
+                  entry.attr().nodeType() == NodeType.FILE && SnapshotNames.isValid(entry.name()))
+              .map(entry ->
+                  new VolumeCensus.Listed(new VolumeRef(entry.name(), ""), entry.attr(), null))
+              .toList());
       stores.release();
       return IDLE_PAUSE;
     }
-    safety.expire(listing);
-    kept.expire(listing);
-    new AbandonedLogs(catalog).removeFrom(listing);
-    boolean busy = directory != null && stores.round(directory, listing);
+    List<VolumeReply.Store> storeRows = catalog.stores();
+    if (directory != null && conversion.round(directory, storeRows)) {
+      return Duration.ZERO;
+    }
+    census.update(
+        page.volumes().stream()
+            .filter(volume -> volume.row().state() == VolumeRow.State.LIVE)
+            .map(
+                volume -> new VolumeCensus.Listed(VolumeRef.of(volume.row()), volume.log(), volume))
+            .toList());
+    new Expiry(catalog).run(page.volumes());
+    boolean busy = stores.round(page.volumes(), storeRows);
+
     var inodes = census.entries().stream().map(e -> e.file.inode()).collect(Collectors.toSet());
     clean.keySet().retainAll(inodes);
     dueNs.keySet().retainAll(inodes);
@@ -174,7 +197,8 @@ public final class VolumeReclaimer {
         passes.computeIfAbsent(
             inode, _ -> new DefragmentationPass(world::nanoTime, catalog.defragmentation));
     boolean starts =
-        !entry.base.hasStore()
+        entry.file.size() > 0
+            && !entry.base.hasStore()
             && world.nanoTime() - entry.unleasedNs >= DefragmentationPass.QUIET_NS
             && pass.startIfDue(entry.file.size(), entry.sizeBytes);
     boolean searches = pass.isRunning() && !degraded && catalog.defragmentation.isAvailable();
@@ -185,8 +209,8 @@ public final class VolumeReclaimer {
     try {
       if (starts) {
         SharedLog shared = new SharedLog(catalog, inode);
-        shared.findClones(entry.name, entry.file.size());
-        entry.shared = shared.bounds(entry.name, true);
+        shared.findClones(LogStatus.read(catalog, entry.name, inode), entry.file.size());
+        entry.shared = shared.bounds(LogStatus.read(catalog, entry.name, inode), true);
       }
       Policy policy = Policy.parse(entry.file.policy());
       FreeSpace space = catalog.gauge.measure(policy);
@@ -205,7 +229,9 @@ public final class VolumeReclaimer {
       // While clients read it, a volume may keep as much garbage as an attached one. So it may
       // during a pass, which would rewrite most of the cleaner's copies.
       boolean unused =
-          !pass.isRunning() && new ClientRegistry(catalog).writableClient(inode).isEmpty();
+          !pass.isRunning()
+              && VolumeUsers.of(catalog, inode).clients().stream()
+                  .allMatch(VolumeInfo.Client::readOnly);
       long beganNs = world.nanoTime();
       switch (findWork(entry, config, space, unused, pass)) {
         case CLEAN -> {
@@ -284,7 +310,7 @@ public final class VolumeReclaimer {
   private void slice(
       VolumeCensus.Entry entry, VolumeConfig config, FreeSpace space, boolean unused, Step step)
       throws AshlarException {
-    Optional<LeasedLog> lease = leases.tryAcquire(entry.name, entry.file.inode());
+    Optional<LeasedLog> lease = leases.tryClean(entry.name, entry.file.inode());
     if (lease.isEmpty()) {
       throw new AshlarException(ErrorCode.LEASE_LOST, "It has been attached");
     }
@@ -316,8 +342,9 @@ public final class VolumeReclaimer {
   }
 
   private void requireUndisturbed(VolumeCensus.Entry entry, LeasedLog log) throws AshlarException {
-    log.checkLease();
-    SharedLog.Bounds shared = new SharedLog(catalog, log.inode()).bounds(entry.name, false);
+    LogStatus status = LogStatus.read(catalog, entry.name, log.inode());
+    log.confirmLease(status.leaseEpoch());
+    SharedLog.Bounds shared = new SharedLog(catalog, log.inode()).bounds(status, false);
     if (!shared.equals(entry.shared)) {
       entry.shared = shared;
       throw new AshlarException(ErrorCode.LEASE_LOST, "Its snapshots or clones have changed");

@@ -1,6 +1,5 @@
 package dev.ashlar.volume.replica;
 
-import dev.ashlar.client.Guard;
 import dev.ashlar.client.transfer.Change;
 import dev.ashlar.client.transfer.Replica;
 import dev.ashlar.client.transfer.TreeRestore;
@@ -10,20 +9,22 @@ import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.VolumeCommand;
+import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.attachment.Attacher;
-import dev.ashlar.volume.attachment.SharedLog;
+import dev.ashlar.volume.catalog.AbsorptionWait;
 import dev.ashlar.volume.catalog.Catalog;
-import dev.ashlar.volume.catalog.UnfinishedLog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.inspection.VolumeDiff;
-import dev.ashlar.volume.lease.LeaseAcquirer;
+import dev.ashlar.volume.lease.Draft;
+import dev.ashlar.volume.lease.LeaseSource;
 import dev.ashlar.volume.lease.LeasedLog;
-import dev.ashlar.volume.lifecycle.LogDerivation;
+import dev.ashlar.volume.lifecycle.Drafts;
 import dev.ashlar.volume.lifecycle.SnapshotTaker;
 import dev.ashlar.volume.lifecycle.VolumeService;
-import dev.ashlar.volume.previous.PreviousRelease;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -32,23 +33,20 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Receives one replicated snapshot of a volume. The changes go into a clone of the base snapshot,
- * kept under a reserved snapshot name, the marker. At the end, a clone of the marker replaces the
- * volume, and the marker is renamed to the received snapshot. Until then the volume is unchanged.
+ * Receives one replicated snapshot of a volume. The changes go into a draft that begins as the base
+ * snapshot. At the end, one command makes it the content of the volume and takes the snapshot.
+ * Until then the volume is unchanged.
  */
 final class VolumeReceiver implements Replica.Receiver {
-  /** On the marker: the transfer, and the offset below which all of it is durable. */
-  private static final String POSITION = "system.volume.received";
 
   private static final long SAVE_EVERY_BYTES = 64L << 20;
-
-  record Position(long transfer, long offset) {}
 
   private final VolumeService volumes;
   private final SnapshotPoints points;
   private final Consumer<String> notices;
   private final Catalog catalog;
   private final Attacher attacher;
+  private final Drafts drafts;
   private final VolumeRef name;
   private final VolumeRef marker;
   private final Change.Header header;
@@ -56,13 +54,14 @@ final class VolumeReceiver implements Replica.Receiver {
   /** The lease of the volume, if that exists. */
   private @Nullable LeasedLog old;
 
-  /** The marker snapshot, attached for writing. Null if the snapshot was already received. */
-  private @Nullable AttachedVolume work;
+  /** Null if the snapshot was already received. */
+  private @Nullable Work work;
+
+  private record Work(Draft draft, AttachedVolume volume) {}
 
   /** The safety snapshot with the content that a forced transfer replaces, or null. */
   private MasterReply.@Nullable Entry forced;
 
-  private long inode;
   private long delivered;
   private long end;
   private long unsavedBytes;
@@ -74,6 +73,7 @@ final class VolumeReceiver implements Replica.Receiver {
     this.notices = notices;
     this.header = header;
     attacher = volumes.attacher();
+    drafts = volumes.drafts();
     catalog = attacher.catalog();
     points = new SnapshotPoints(catalog, name);
     marker = points.at(ReceiveMarker.NAME);
@@ -94,16 +94,6 @@ final class VolumeReceiver implements Replica.Receiver {
       receiver.close();
       throw e;
     }
-  }
-
-  /** The position at which an interrupted transfer can resume. */
-  static Optional<Position> position(SnapshotPoints points) throws AshlarException {
-    Optional<Attr> marker = points.catalog().find(points.at(ReceiveMarker.NAME));
-    return (marker.isEmpty()
-            ? Optional.<String>empty()
-            : points.catalog().attribute(marker.get().inode(), POSITION))
-        .map(text -> text.split(" ", -1))
-        .map(parts -> new Position(Long.parseLong(parts[0]), Long.parseLong(parts[1])));
   }
 
   private void prepare(boolean force) throws IOException {
@@ -128,33 +118,45 @@ final class VolumeReceiver implements Replica.Receiver {
     }
     VolumeRef base = header.base().isEmpty() ? null : findBase(snapshots);
     long baseInode = base == null ? 0 : catalog.get(base).inode();
-    if (base != null) {
-      catalog.awaitAbsorbed(base);
+    if (base != null && base.volume().equals(name.volume())) {
+      var _ =
+          new AbsorptionWait(catalog, baseInode)
+              .briefly(() -> LogHead.isStub(catalog.requireSame(base, baseInode).size()));
+    } else if (base != null && catalog.hasRows()) {
+      var _ = drafts.awaitShareable(base, baseInode);
     }
+
+    Drafts.Unfinished earlier = drafts.unfinished(name).orElse(null);
     LeasedLog left =
-        catalog.find(marker).isEmpty() ? null : attacher.leases().acquireAfterWriter(marker);
+        earlier == null ? null : attacher.leases().acquireAfterWriter(name, earlier.draft());
     try {
-      if (catalog.find(name).isPresent()) {
+      if (catalog.find(name).orElse(null) instanceof Attr log) {
         old =
             attacher
                 .leases()
                 .acquireUnused(
                     name,
-                    catalog.get(name).inode(),
-                    left == null ? LeaseAcquirer.DETACH_WAIT : LeaseAcquirer.TAKEOVER_WAIT);
-        requireUnchanged(old, base, snapshots, force);
+                    log.inode(),
+                    left == null ? LeaseSource.DETACH_WAIT : LeaseSource.TAKEOVER_WAIT);
+        requireUnchanged(
+            old,
+            base,
+            snapshots,
+            force,
+            earlier == null ? VolumeRow.Transfer.NONE : earlier.position());
       }
-      Position position =
-          position(points).filter(found -> found.transfer() == header.transfer()).orElse(null);
-      if (left != null && position != null) {
-        delivered = position.offset();
-        inode = left.inode();
-        work = attacher.attach(name, left);
+      if (earlier != null
+          && left != null
+          && !earlier.position().equals(VolumeRow.Transfer.NONE)
+          && earlier.position().id() == header.transfer()) {
+        delivered = earlier.position().offset();
+        work = new Work(earlier.draft(), attacher.attach(name, left));
+        left = null;
       } else {
-        createMarker(base, baseInode, left == null ? 0 : left.inode());
+        createDraft(base, baseInode);
       }
     } finally {
-      if (left != null && left.inode() != inode) {
+      if (left != null) {
         left.close();
       }
     }
@@ -183,13 +185,16 @@ final class VolumeReceiver implements Replica.Receiver {
 
   /** Fails if the transfer would replace unsaved changes: content that no snapshot has. */
   private void requireUnchanged(
-      LeasedLog volume, @Nullable VolumeRef base, List<Replica.Point> snapshots, boolean force)
+      LeasedLog volume,
+      @Nullable VolumeRef base,
+      List<Replica.Point> snapshots,
+      boolean force,
+      VolumeRow.Transfer earlier)
       throws AshlarException {
     if (base != null && equalsVolume(base)) {
       return;
     }
-    if (position(points).filter(found -> found.offset() == Long.MAX_VALUE).isPresent()
-        && equalsVolume(marker)) {
+    if (earlier.offset() == Long.MAX_VALUE && equalsVolume(marker)) {
       return; // only the last step of a transfer is missing
     }
     Optional<Replica.Point> newest =
@@ -197,7 +202,7 @@ final class VolumeReceiver implements Replica.Receiver {
             .reduce((_, later) -> later)
             .filter(point -> SnapshotNames.isTimed(TreeRestore.SAFETY_PREFIX, point.name()));
     if (newest.isPresent()
-        && (force || position(points).isPresent())
+        && (force || !earlier.equals(VolumeRow.Transfer.NONE))
         && equalsVolume(points.at(newest.get().name()))) {
       return; // an earlier attempt was forced
     }
@@ -229,49 +234,27 @@ final class VolumeReceiver implements Replica.Receiver {
     }
   }
 
-  /**
-   * @param replaced the inode of an earlier transfer's marker, or 0
-   */
-  private void createMarker(@Nullable VolumeRef base, long baseInode, long replaced)
-      throws AshlarException {
-    try (UnfinishedLog file = new UnfinishedLog(catalog, name)) {
-      inode =
-          base == null
-              ? catalog.fs.mknod(file.directory, file.name, Catalog.FILE_MODE, "").inode()
-              : sameVolume()
-                  .call(() -> new LogDerivation(catalog).derive(base, baseInode, name, file));
-      // The volume may have been given another policy since its base was received.
-      String policy = catalog.fs.getattr(old == null ? inode : old.inode()).policy();
-      if (!policy.equals(catalog.fs.getattr(inode).policy())) {
-        var _ = catalog.fs.setPolicy(inode, policy);
-      }
-      if (old != null && base != null && base.withoutSnapshot().equals(name)) {
-        new SharedLog(catalog, old.inode()).passOn(inode);
-      }
-      LeasedLog log = attacher.leases().acquireUnpublished(name, inode);
-      work = base == null ? attacher.attachEmpty(name, log) : attacher.attach(name, log);
-      // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
-      if (old != null) {
-        work.skipLogTo(old.size());
-      }
-      work.resize(header.volumeBytes());
-      save(work, 0);
-      if (replaced == 0) {
-        sameVolume().run(() -> file.publish(marker));
-      } else {
-        file.replace(marker, sameVolume().named(file.directory, marker.toString(), replaced));
-      }
-    }
+  private void createDraft(@Nullable VolumeRef base, long baseInode) throws AshlarException {
+    // The volume may have been given another policy since its base was received.
+    VolumeCommand.Spec spec =
+        drafts.spec(name, old == null ? "" : catalog.fs.getattr(old.inode()).policy());
+    Draft draft =
+        catalog
+            .guard(name, old == null ? 0 : old.inode())
+            .call(() ->
+                base == null ? drafts.blank(spec, true) : drafts.copy(base, baseInode, spec, true));
+    LeasedLog log = attacher.leases().acquire(name, draft);
+    Work started =
+        new Work(
+            draft, base == null ? attacher.attachEmpty(name, log) : attacher.attach(name, log));
+    work = started;
+    started.volume.resize(header.volumeBytes());
+    save(started, 0);
   }
 
-  /** Holds while the name has the volume that the transfer began with, or still has none. */
-  private Guard sameVolume() throws AshlarException {
-    return catalog.guard(name, old == null ? 0 : old.inode());
-  }
-
-  private void save(AttachedVolume volume, long offset) throws AshlarException {
-    volume.flush();
-    catalog.setAttribute(inode, POSITION, header.transfer() + " " + offset);
+  private void save(Work current, long offset) throws AshlarException {
+    current.volume.flush();
+    current.draft.saveTransfer(new VolumeRow.Transfer(header.transfer(), offset));
     unsavedBytes = 0;
   }
 
@@ -282,10 +265,11 @@ final class VolumeReceiver implements Replica.Receiver {
 
   @Override
   public void accept(Change change) throws IOException {
-    AttachedVolume volume = work;
-    if (volume == null) {
+    Work current = work;
+    if (current == null) {
       return;
     }
+    AttachedVolume volume = current.volume;
     switch (change) {
       case Change.Data(long offset, byte[] bytes) -> {
         if (isNeeded(offset, bytes.length)) {
@@ -298,11 +282,11 @@ final class VolumeReceiver implements Replica.Receiver {
           volume.trim(offset, length);
         }
       }
-      case Change.End _ -> finish(volume);
+      case Change.End _ -> finish(current);
       default -> throw damaged("it has a record for a directory");
     }
     if (unsavedBytes >= SAVE_EVERY_BYTES) {
-      save(volume, end);
+      save(current, end);
     }
   }
 
@@ -319,52 +303,28 @@ final class VolumeReceiver implements Replica.Receiver {
         ErrorCode.CORRUPT, "The stream is damaged: " + reason + ". Send it again");
   }
 
-  private void finish(AttachedVolume volume) throws AshlarException {
-    save(volume, Long.MAX_VALUE);
-    PreviousRelease.markReceived(catalog, inode);
-    catalog.setAttribute(inode, Catalog.GUID, Long.toString(header.guid()));
-    // Record the time: mtime is from a client's clock, and serving the log changes ctime.
-    catalog.setAttribute(
-        inode, Catalog.RECEIVED_AT, Long.toString(catalog.fs.getattr(inode).changedNs()));
+  private void finish(Work complete) throws AshlarException {
+    save(complete, Long.MAX_VALUE);
     work = null;
-    volume.close();
-    try (LeasedLog complete = attacher.leases().acquireUnpublished(name, inode);
-        UnfinishedLog file = new UnfinishedLog(catalog, name)) {
-      if (catalog.get(marker).inode() != inode) {
-        throw new AshlarException(
-            ErrorCode.CONFLICT, "Another receive or replicate has taken over volume " + name);
-      }
-      long received = new LogDerivation(catalog).copy(marker, inode, file);
-      new SharedLog(catalog, inode).passOn(received);
-      complete
-          .guard(marker)
-          .run(() -> {
-            if (old == null) {
-              file.publish(name);
-            } else {
-              file.replace(name, old.guard(name));
-            }
-          });
-      String snapshot = points.at(header.name()).toString();
-      complete
-          .guard(marker)
-          .named(file.directory, name.toString(), received)
-          .run(() ->
-              catalog.fs.rename(
-                  file.directory, marker.toString(), file.directory, snapshot, true, false));
+    complete.volume.close();
+    try (LeasedLog _ = attacher.leases().acquire(name, complete.draft)) {
+      complete.draft.publish(old, null, new VolumeCommand.Received(header.name(), header.guid()));
     }
   }
 
   @Override
   public void undo() {
     try {
-      if (work != null && !work.isFenced()) {
-        catalog
-            .guard(marker, inode)
-            .run(() -> catalog.fs.unlink(catalog.directory(), marker.toString()));
+      if (work != null && !work.volume.isFenced()) {
+        work.draft.discard();
         MasterReply.Entry safety = forced;
-        if (safety != null) {
-          sameVolume().run(() -> catalog.unlinkIfPresent(safety));
+        if (safety != null && old != null) {
+          long directory = catalog.directory();
+          var _ =
+              catalog
+                  .guard(name, old.inode())
+                  .named(directory, safety.name(), safety.attr().inode())
+                  .attempt(() -> catalog.fs.unlink(directory, safety.name()));
           notices.accept(name.title() + " keeps its content");
         }
       }
@@ -377,7 +337,7 @@ final class VolumeReceiver implements Replica.Receiver {
   @Override
   public void close() {
     if (work != null) {
-      work.abandon();
+      work.volume.abandon();
     }
     if (old != null) {
       old.close();

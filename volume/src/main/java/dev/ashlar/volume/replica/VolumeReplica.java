@@ -1,5 +1,6 @@
 package dev.ashlar.volume.replica;
 
+import dev.ashlar.client.Guard;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.client.transfer.Change;
 import dev.ashlar.client.transfer.ChangeSink;
@@ -11,15 +12,18 @@ import dev.ashlar.client.tree.OrderedTasks;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.MapComparison;
 import dev.ashlar.volume.inspection.VolumeDiff;
-import dev.ashlar.volume.lifecycle.CopyMarker;
+import dev.ashlar.volume.lease.LeasedLog;
+import dev.ashlar.volume.lifecycle.Drafts;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.time.Duration;
@@ -61,15 +65,18 @@ public final class VolumeReplica implements Replica, SideRoles.OfVolume {
 
   @Override
   public void revert(String snapshot, Calls.Action<IOException> then) throws IOException {
-    try (CopyMarker marker = new CopyMarker(catalog, name)) {
+    // The masters let only the holder of a transfer's lease replace the log of a read-only volume.
+    Drafts drafts = volumes.drafts();
+    try (Drafts.Scope marker = new Drafts.Scope(drafts.blank(drafts.spec(name, ""), true));
+        LeasedLog leased = drafts.leases().acquire(name, marker.draft())) {
+      Guard guard = leased.guard(at(ReceiveMarker.NAME));
       roles().requireNotPromoted();
       boolean differs;
       try (VolumeDiff diff = volumes.diff(at(snapshot), name)) {
         differs = !diff.isEmpty();
       }
       if (differs) {
-        marker
-            .guard()
+        guard
             .call(() -> volumes.restore(at(snapshot)))
             .ifPresent(kept ->
                 notices.accept(
@@ -79,7 +86,7 @@ public final class VolumeReplica implements Replica, SideRoles.OfVolume {
                         + kept
                         + " keeps the previous state"));
       }
-      marker.guard().run(then::run);
+      guard.run(then::run);
     }
   }
 
@@ -103,9 +110,9 @@ public final class VolumeReplica implements Replica, SideRoles.OfVolume {
 
   @Override
   public @Nullable Point sharedOrigin(Replica other) throws AshlarException {
-    Optional<VolumeRef> origin =
-        catalog.attribute(catalog.get(name).inode(), Catalog.ORIGIN).flatMap(VolumeRef::tryParse);
-    if (origin.isEmpty()) {
+    Optional<VolumeRef> origin = volumes.origin(name, volumes.identity(name));
+    VolumeReplica copy = (VolumeReplica) other;
+    if (origin.isEmpty() || !copy.catalog.hasRows()) {
       return null;
     }
     List<Point> candidates = new ArrayList<>();
@@ -116,7 +123,6 @@ public final class VolumeReplica implements Replica, SideRoles.OfVolume {
             point.name().equals(origin.get().snapshot()) ? 0 : candidates.size(),
             new Point(origin.get().volume() + "@" + point.name(), point.guid(), point.createdNs()));
       }
-      VolumeReplica copy = (VolumeReplica) other;
       List<VolumeRef> names = copy.volumes.names();
       for (Point point : candidates) {
         if (copy.points().findAmong(names, at(point.name()).snapshot(), point.guid()).isPresent()) {
@@ -260,8 +266,10 @@ public final class VolumeReplica implements Replica, SideRoles.OfVolume {
 
   @Override
   public OptionalLong interrupted() throws AshlarException {
-    return VolumeReceiver.position(points()).stream()
-        .mapToLong(VolumeReceiver.Position::transfer)
+    return volumes.drafts().unfinished(name).stream()
+        .map(Drafts.Unfinished::position)
+        .filter(position -> !position.equals(VolumeRow.Transfer.NONE))
+        .mapToLong(VolumeRow.Transfer::id)
         .findFirst();
   }
 

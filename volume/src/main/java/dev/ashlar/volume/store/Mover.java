@@ -14,12 +14,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * Compacts a volume's store by copying live {@link Version}s of blocks to new segments, in address
- * order. The store's data files are called <i>lanes</i>, and each block goes to its {@linkplain
- * Store#homeOf home lane}: the oldest one that the same volumes can read. The data that volumes
- * read and the data that only snapshots keep go to separate segments. For one thread.
+ * order. The store's data files are called <i>lanes</i>, and each block stays in its lane. The data
+ * that volumes read and the data that only snapshots keep go to separate segments. For one thread.
  */
 final class Mover {
   /** About one request for each disk. Concurrent requests would make it seek between them. */
@@ -46,7 +46,7 @@ final class Mover {
   Map<Viewers.Piece, List<Version>> move(List<Viewers.Piece> pieces) throws AshlarException {
     Map<Stream, List<Viewers.Piece>> streams = new LinkedHashMap<>();
     for (Viewers.Piece piece : pieces) {
-      Stream stream = new Stream(store.homeOf(piece.version().position()), piece.current());
+      Stream stream = new Stream(piece.version().start().lane(), piece.current());
       streams.computeIfAbsent(stream, _ -> new ArrayList<>()).add(piece);
     }
     Map<Version, ByteBuffer> data = read(pieces.stream().map(Viewers.Piece::version).toList());
@@ -133,5 +133,10 @@ final class Mover {
     }
     store.segments.count(version, -1);
     return copies;
+  }
+
+  /** The starts of the segments that further copies may go to. */
+  Set<Long> openSegments() {
+    return open.values().stream().map(segment -> segment.start).collect(Collectors.toSet());
   }
 }

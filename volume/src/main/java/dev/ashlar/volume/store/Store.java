@@ -41,6 +41,7 @@ public final class Store {
   final IndexWriter index;
 
   private final LongSupplier unixSeconds;
+  final Grants grants = new Grants(this);
   private Set<Epoch> current = Set.of();
   private @Nullable Viewers viewers;
   private long freedBlocks;
@@ -76,6 +77,10 @@ public final class Store {
     return root;
   }
 
+  public Grants grants() {
+    return grants;
+  }
+
   public long liveBytes() {
     return segments.liveBlocks() * BLOCK_BYTES;
   }
@@ -90,12 +95,6 @@ public final class Store {
     int lane = segments.lastLane() + 1;
     segments.skipTo(lane, 0);
     return lane;
-  }
-
-  /** The lane to which the data of a position moves. One without data is about to be removed. */
-  int homeOf(long position) {
-    int home = files.home(LanePosition.laneOf(position));
-    return root.hasLane(home) ? home : LanePosition.laneOf(position);
   }
 
   Epoch newEpoch(Epoch parent) {
@@ -204,6 +203,7 @@ public final class Store {
 
   public void commit() throws AshlarException {
     files.syncLanes();
+    grants.publish();
     List<Segments.Segment> dead = segments.dead();
     root.storedBlocks =
         segments.writtenBlocks() - dead.stream().mapToLong(each -> each.written).sum();
@@ -221,6 +221,7 @@ public final class Store {
   }
 
   private void punch(List<Segments.Segment> dead) throws AshlarException {
+    grants.drop(dead);
     Set<Integer> lanes = files.lanes();
     for (Segments.Segment segment : dead) {
       if (lanes.contains(LanePosition.laneOf(segment.start))) {

@@ -4,6 +4,8 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.log.LogFile;
 import dev.ashlar.volume.log.LogSource;
 import java.nio.ByteBuffer;
+import java.util.BitSet;
+import java.util.Map;
 import java.util.Set;
 
 /**
@@ -25,14 +27,15 @@ public interface StoreFiles {
 
   void syncIndex() throws AshlarException;
 
-  /** The lanes that exist. A lane disappears with the last volume that needs it. */
+  /** The lanes that exist. A lane disappears once it has no live blocks. */
   Set<Integer> lanes();
 
   /**
-   * The oldest lane that exactly the same volumes link as this one. Data can move there, because
-   * whoever is linking the younger lane at this moment has listed the older one too.
+   * Replaces what a volume may read in some segments, durably.
+   *
+   * @param segments the blocks by the start of their segment
    */
-  int home(int lane);
+  void putGrants(long volume, Map<LanePosition, BitSet> segments) throws AshlarException;
 
   /** The length of a lane at its last sync. */
   long laneBytes(int lane) throws AshlarException;

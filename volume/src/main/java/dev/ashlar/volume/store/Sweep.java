@@ -142,8 +142,10 @@ public final class Sweep {
       }
     }
     store.index.replace(replaced);
+    store.grants.noteCopies(copies.values(), replaced.values());
     if (block == IndexReader.END) {
       finish();
+      store.grants.retain(Set.of());
       return false;
     }
     uncommittedBlocks += moves.blocks;
@@ -152,6 +154,7 @@ public final class Sweep {
     if (uncommittedBlocks >= segments * policy.segmentFill()
         || uncommittedSteps >= STEPS_PER_COMMIT) {
       store.commit();
+      store.grants.retain(mover.openSegments());
       committedBlock = block;
       uncommittedBlocks = 0;
       uncommittedSteps = 0;
@@ -214,9 +217,7 @@ public final class Sweep {
             piece.soleViewer(), version.end() - Math.max(block, version.block()), Long::sum);
       }
       long segment = Segments.startOf(version.position());
-      boolean scattered =
-          (drained.contains(segment) && version.count() < Fragmentation.UNIT_BLOCKS)
-              || (defragments && isAwayFromHome(segment));
+      boolean scattered = drained.contains(segment) && version.count() < Fragmentation.UNIT_BLOCKS;
       // Many long versions may begin in one unit. The next sweep takes the rest.
       if ((scattered || victims.contains(segment))
           && policy.isReadable(segment)
@@ -227,18 +228,13 @@ public final class Sweep {
     }
   }
 
-  /** Each clone starts a new lane for its origin, so lanes must be merged when clones are gone. */
-  private boolean isAwayFromHome(long segment) throws AshlarException {
-    return store.homeOf(segment) != LanePosition.laneOf(segment) && !policy.isShared(segment);
-  }
-
   /** The segments in which the current data of a unit is scattered. Its older data moves too. */
   private Set<Long> scatteredSegments(List<Viewers.Piece> unit, long blocks)
       throws AshlarException {
     Map<Integer, List<Version>> byLane = new HashMap<>();
     for (Viewers.Piece piece : unit) {
       if (piece.current()) {
-        int lane = store.homeOf(piece.version().position());
+        int lane = piece.version().start().lane();
         byLane.computeIfAbsent(lane, _ -> new ArrayList<>()).add(piece.version());
       }
     }

@@ -118,7 +118,7 @@ public final class SweepPolicy {
     }
     victims = victims();
     boolean defragments =
-        defragment && victims.isEmpty() && unsortedBlocks() > 0 && mayDefragment();
+        defragment && victims.isEmpty() && store.root.unsortedBlocks > 0 && mayDefragment();
     return !victims.isEmpty()
             || defragments
             || hasSuspects()
@@ -129,18 +129,7 @@ public final class SweepPolicy {
 
   /** Whether enough has been absorbed to make defragmentation due before its daily turn. */
   public boolean hasMuchUnsorted() {
-    return unsortedBlocks() > store.segments.liveBlocks() / UNSORTED_DIVISOR;
-  }
-
-  /**
-   * What has been absorbed since the last defragmentation, and what lies in a lane to be merged.
-   */
-  private long unsortedBlocks() {
-    return store.root.unsortedBlocks
-        + store.segments.all().stream()
-            .filter(each -> store.homeOf(each.start) != LanePosition.laneOf(each.start))
-            .mapToLong(each -> each.live)
-            .sum();
+    return store.root.unsortedBlocks > store.segments.liveBlocks() / UNSORTED_DIVISOR;
   }
 
   /** Whether the volumes have made garbage faster than the sweeps have removed it. */
@@ -159,7 +148,7 @@ public final class SweepPolicy {
 
   /** Whether work is left that needs no new writes: other files may stop sharing a segment. */
   public boolean mayHaveWorkLater() {
-    return hasMetSharedSegment() || unsortedBlocks() > 0;
+    return hasMetSharedSegment() || store.root.unsortedBlocks > 0;
   }
 
   boolean hasMetSharedSegment() {

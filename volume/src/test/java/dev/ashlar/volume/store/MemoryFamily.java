@@ -302,9 +302,13 @@ final class MemoryFamily implements StoreFiles {
     return lanes.keySet();
   }
 
+  /** By volume, what it may read of the segments of foreign lanes. */
+  final Map<Long, Map<LanePosition, BitSet>> grants = new HashMap<>();
+
   @Override
-  public int home(int lane) {
-    return mergesLanes ? 1 : lane;
+  public void putGrants(long volume, Map<LanePosition, BitSet> segments) {
+    segments.forEach((start, blocks) ->
+        grants.computeIfAbsent(volume, _ -> new HashMap<>()).put(start, (BitSet) blocks.clone()));
   }
 
   @Override

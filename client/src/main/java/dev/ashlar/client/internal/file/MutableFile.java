@@ -181,6 +181,12 @@ public final class MutableFile implements ReadableFile {
     lease.confirm();
   }
 
+  /** Like {@link #checkLease}, but always asks the masters. */
+  public void renewLease() throws AshlarException {
+    edits.checkUsable();
+    lease.renew();
+  }
+
   @Override
   public int read(long offset, ByteBuffer target) throws AshlarException {
     for (int attempt = 0; attempt < OPTIMISTIC_READS; attempt++) {

@@ -158,10 +158,11 @@ public final class ContentStream implements AutoCloseable {
   }
 
   /** Returns false if memory is short. The first segment always starts. */
-  private boolean tryStart(Extent extent) {
+  private boolean tryStart(Extent extent) throws AshlarException {
     if (extent.isHole()) {
       window.add(new Segment(extent, null));
     } else {
+      extent.chunk().requireReadable(extent.chunkOffset(), extent.length());
       Policy policy = extent.chunk().policy();
       RangeRead range =
           new RangeRead(

@@ -4,22 +4,51 @@ import dev.ashlar.client.internal.session.CodeCache;
 import dev.ashlar.client.internal.session.Interner;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
+import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.access.RangeGrant;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentReply;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A chunk as a reader needs it: its policy and the locations of its blocks.
  *
  * @param shared whether more than one file refers to it
+ * @param grant null if the token opens all of it
  */
-public record StoredChunk(Policy policy, ChunkPlace place, boolean shared) {
+public record StoredChunk(
+    Policy policy, ChunkPlace place, boolean shared, @Nullable RangeGrant grant) {
   /** This record, its place, its token, its list, and the headers of three arrays. */
   private static final int FIXED_HEAP_BYTES = 240;
 
+  private static final long RANGE_HEAP_BYTES = 36;
+
   public static StoredChunk of(ExtentReply.Chunk chunk) throws AshlarException {
-    return new StoredChunk(CodeCache.policy(chunk.policy()), chunk.place(), chunk.shared());
+    BlockToken token = chunk.place().token();
+    return new StoredChunk(
+        CodeCache.policy(chunk.policy()),
+        chunk.place(),
+        chunk.shared(),
+        (token.rights() & BlockToken.READ_RANGES) == 0 ? null : RangeGrant.of(token));
+  }
+
+  public StoredChunk(Policy policy, ChunkPlace place, boolean shared) {
+    this(policy, place, shared, null);
+  }
+
+  /** Fails if the token hides bytes of a range, which the servers would present as zeros. */
+  void requireReadable(long offset, long length) throws AshlarException {
+    if (grant != null && !grant.hidden(offset, offset + length).isEmpty()) {
+      throw new AshlarException(
+          ErrorCode.PERMISSION,
+          "These credentials may not read this part of the file",
+          ErrorReason.NOT_GRANTED,
+          "");
+    }
   }
 
   public long id() {
@@ -54,13 +83,15 @@ public record StoredChunk(Policy policy, ChunkPlace place, boolean shared) {
             interner.intern(place.blocks()),
             place.roots(),
             place.token()),
-        shared);
+        shared,
+        grant);
   }
 
   /** The heap that an {@link #interned} chunk takes, with compressed references. */
   long heapBytes() {
     return FIXED_HEAP_BYTES
         + (long) Integer.BYTES * (place.blocks().size() + place.roots().length)
-        + place.token().mac().length;
+        + place.token().mac().length
+        + (grant == null ? 0 : RANGE_HEAP_BYTES * grant.ranges().size());
   }
 }

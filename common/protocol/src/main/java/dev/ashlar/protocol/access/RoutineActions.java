@@ -6,6 +6,7 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.VolumeCommand;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import org.jspecify.annotations.Nullable;
@@ -58,7 +59,8 @@ public final class RoutineActions {
    * read-only copy of a replication, which the leader checks.
    */
   public static boolean replacesVolume(Command command) {
-    return command instanceof Command.Rename m && isTemporary(m.name()) && !m.noReplace();
+    return (command instanceof Command.Rename m && isTemporary(m.name()) && !m.noReplace())
+        || (command instanceof VolumeCommand.PublishDraft draft && draft.log() != 0);
   }
 
   /** Whether an entry of the volumes' directory is a snapshot, or a file that stores snapshots. */

@@ -11,12 +11,15 @@ import java.util.List;
 public sealed interface Command {
   /** Commands that are declared in other files. */
   sealed interface Extension extends Command
-      permits CommitFiles,
+      permits AttachmentCommand,
+          CommitFiles,
           ExtentCommand,
           JournalCommand,
           ObjectCommand,
           PosixCommand,
-          TreeCommand {}
+          StoreCommand,
+          TreeCommand,
+          VolumeCommand {}
 
   /**
    * A client's first command: creates the session that deduplicates its retries. Answered by {@link
@@ -301,6 +304,8 @@ public sealed interface Command {
             ExtentCommand.UnlinkStoreFiles _,
             ExtentCommand.Transition _,
             ObjectCommand.Delete _,
+            AttachmentCommand.FenceVolume _,
+            VolumeCommand _,
             TreeCommand _ ->
             true;
         default -> false;

@@ -95,6 +95,9 @@ public sealed interface MasterReply extends Message {
   /** Replies about snapshots, usage and quotas. */
   sealed interface Tree extends MasterReply permits TreeReply {}
 
+  /** Replies about volumes. */
+  sealed interface Volumes extends MasterReply permits VolumeReply {}
+
   /** Replies to S3 gateways. */
   sealed interface ObjectAnswer extends MasterReply permits ObjectReply {}
 

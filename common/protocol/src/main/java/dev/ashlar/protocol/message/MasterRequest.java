@@ -176,6 +176,9 @@ public sealed interface MasterRequest extends Message {
   /** Queries about snapshots, usage and quotas. */
   sealed interface Tree extends MasterRequest permits TreeRequest {}
 
+  /** Queries about volumes. */
+  sealed interface Volumes extends MasterRequest permits VolumeRequest {}
+
   /** Queries of S3 gateways. */
   sealed interface ObjectQuery extends MasterRequest permits ObjectRequest {}
 

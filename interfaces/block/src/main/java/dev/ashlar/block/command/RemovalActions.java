@@ -76,7 +76,7 @@ final class RemovalActions {
     }
     long identity = volumes.identity(name);
     if (call.has("manager")) {
-      volumes.managers().require(name, identity, call.invocation().text("manager", ""));
+      volumes.settings().requireManager(name, identity, call.invocation().text("manager", ""));
     }
     if (!call.has("discard")) {
       announce(call, volumes.kept().remove(name, identity, withSnapshots));

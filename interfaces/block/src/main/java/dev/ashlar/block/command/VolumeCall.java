@@ -11,10 +11,10 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.text.ShellWords;
-import dev.ashlar.volume.catalog.VolumeManagers;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.lifecycle.VolumeSettings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -80,7 +80,7 @@ public final class VolumeCall implements AutoCloseable {
 
   static String manager(String text) throws UsageException {
     try {
-      VolumeManagers.check(text);
+      VolumeSettings.checkManager(text);
       return text;
     } catch (AshlarException e) {
       throw new UsageException(String.valueOf(e.getMessage()), e);

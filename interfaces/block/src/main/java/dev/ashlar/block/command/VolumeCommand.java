@@ -5,6 +5,7 @@ import dev.ashlar.cli.CompoundCommand;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.snapshot.LockOptions;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.hosting.Attachments;
 import java.io.IOException;
@@ -99,18 +100,30 @@ public final class VolumeCommand extends CompoundCommand {
               call -> {
                 String manager = VolumeCall.manager(call.operand(1));
                 VolumeRef name = call.volume(0);
-                call.volumes().managers().assign(name, call.volumes().identity(name), manager);
+                call.volumes().settings().assign(name, call.volumes().identity(name), manager);
               }),
           VolumeAction.of(
               "unassign NAME",
               "let another program manage a volume",
-              call -> call.volumes().managers().unassign(call.volume(0))),
+              call -> call.volumes().settings().unassign(call.volume(0))),
           VolumeAction.of(
               "detach NAME",
               "disconnect a volume from its gateway, its clients and its Kubernetes nodes; needs --force",
               VolumeCommand::detach,
               VolumeAction.flag(
                   "force", "confirm that the volume's clients lose their disk; required")),
+          VolumeAction.of(
+              "unfence NAME CLIENT",
+              "let a client from which a volume was taken write it again; see 'volume info'",
+              call -> call.volumes().fences().lift(call.volume(0), call.operand(1))),
+          VolumeAction.of(
+              "share NAME",
+              "let several NBD clients write a detached volume, as a cluster file system needs",
+              call -> call.volumes().settings().setSharedWriting(call.volume(0), true)),
+          VolumeAction.of(
+              "unshare NAME",
+              "let only one NBD client at a time write a detached volume, which is the default",
+              call -> call.volumes().settings().setSharedWriting(call.volume(0), false)),
           ImageImport.ACTION,
           ImageExport.ACTION,
           SalvageAction.ACTION);
@@ -166,6 +179,9 @@ public final class VolumeCommand extends CompoundCommand {
         "ashlar volume assign vm1 backup-tool",
         "ashlar volume unassign vm1",
         "ashlar volume detach vm1 --force",
+        "ashlar volume unfence vm1 host2@10.0.0.12",
+        "ashlar volume share vm1",
+        "ashlar volume unshare vm1",
         "ashlar volume import debian.qcow2 vm1",
         "ashlar volume export vm1@monday - | gzip > vm1.raw.gz",
         "ashlar volume salvage vm1",
@@ -232,7 +248,19 @@ public final class VolumeCommand extends CompoundCommand {
       throw new UsageException(
           "A volume is detached when its clients disconnect; to take it from them, add --force");
     }
-    new Attachments(call.fs(), call.volumes(), call.volume(0)).detachByForce();
+    VolumeRef name = call.volume(0);
+    for (String client : new Attachments(call.fs(), call.volumes(), name).detachByForce()) {
+      call.terminal()
+          .err()
+          .println(
+              call.terminal()
+                  .printable(
+                      "The client "
+                          + client
+                          + " can no longer write the volume. Once its guest is stopped, "
+                          + ShellWords.command("ashlar volume unfence %s %s", name, client)
+                          + " admits it again."));
+    }
   }
 
   private static VolumeReport report(VolumeCall call) throws UsageException, IOException {

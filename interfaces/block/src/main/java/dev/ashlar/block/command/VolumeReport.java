@@ -173,7 +173,13 @@ record VolumeReport(VolumeService volumes, Terminal terminal, boolean json) {
       if (info.manager() != null) {
         line("Manager:", terminal.printable(info.manager()));
       }
+      if (info.sharedWriting()) {
+        line("Writing:", "shared between clients");
+      }
       line("Served by:", orDash(info.servedBy()));
+      info.fenced()
+          .forEach(
+              fence -> line("Fenced:", terminal.printable(fence.since() + "  " + fence.client())));
       line("Snapshots:", Integer.toString(info.snapshots().size()));
       for (VolumeInfo.Snapshot snapshot : info.snapshots()) {
         VolumeRef full = new VolumeRef(name.volume(), snapshot.name());

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.hosting.Client;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -164,7 +165,7 @@ public record QemuImg(ImageFormat format, Path image, String source) {
     }
 
     @Override
-    public Use open(String name, boolean readOnly) {
+    public Use open(String name, boolean readOnly, Client client) {
       removeSocket(); // from now on, killing the import leaves nothing behind
       return new Use(this, () -> {});
     }

@@ -15,24 +15,21 @@ import dev.ashlar.linux.Libc;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.block.NbdDriver;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.internal.concurrent.Deadline;
+import dev.ashlar.protocol.Release;
 import dev.ashlar.protocol.internal.text.ShellWords;
+import dev.ashlar.protocol.message.AttachmentRow;
 import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeInfo;
 import dev.ashlar.volume.catalog.VolumeRef;
-import dev.ashlar.volume.lease.Claim;
-import dev.ashlar.volume.lease.Recall;
-import dev.ashlar.volume.lease.VolumeIdentity;
+import dev.ashlar.volume.hosting.Tickets;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** {@code volume map}: serves a volume as a local block device, by default in the background. */
@@ -70,9 +67,6 @@ public final class MapAction {
                   "serve the device from this process until it is unmapped, and log to stderr"),
               MappingProcesses.LOG),
           call -> new MapAction(call).run());
-
-  /** Long enough for the lease of a dead writer to expire. */
-  private static final Duration WRITER_WAIT = Duration.ofSeconds(20);
 
   private final VolumeCall call;
   private final Invocation in;
@@ -169,7 +163,7 @@ public final class MapAction {
     LocalDevice device = earlier.device().orElse(null);
     boolean served = earlier.supervisor().process().isPresent();
     if (device != null
-        && earlier.access().claim() != 0
+        && earlier.ticket().terms().mode() == AttachmentRow.Mode.MOVABLE
         && device.usage().isEmpty()
         && isOvertaken(earlier)) {
       earlier.remove(true);
@@ -177,9 +171,9 @@ public final class MapAction {
     }
     if (device != null
         && (served || device.driver() == LocalDevice.Driver.NBD)
-        && earlier.continues(call.fs())) {
-      long claim = in.has("movable") ? Math.max(1, earlier.access().claim()) : 0;
-      if (admitsOthers() && !readOnly && !earlier.access().equals(access(claim))) {
+        && earlier.continues(catalog())) {
+
+      if (admitsOthers() && !readOnly && !earlier.ticket().terms().equals(terms())) {
         throw Mapping.inUse(
             name
                 + " is mapped as "
@@ -231,8 +225,8 @@ public final class MapAction {
    * them.
    */
   private boolean isOvertaken(Mapping movable) throws UsageException, IOException {
-    return !movable.continues(call.fs())
-        || (movable.access().attachment() == 0 && !movable.claim(call.fs()).isLast());
+    return !movable.continues(catalog())
+        || (movable.ticket().terms().permit() == 0 && !movable.ticket().isLatest(catalog()));
   }
 
   private Mapping create(Path directory, String recordedCluster)
@@ -240,49 +234,48 @@ public final class MapAction {
     LocalDevice.Driver chosen = chooseDriver();
     MappingSet set =
         in.has("foreground") ? new MappingSet(directory) : Mapping.setWithRoom(root(), setKey());
-    requireMappable(set);
-    long claim = 0;
-    if (!readOnly
-        && !admitsOthers()
-        && call.volumes().info(name).clients().stream().allMatch(VolumeInfo.Client::readOnly)) {
-      // A frozen writer is no longer listed, and could wake after this host has cached its blocks.
-      call.volumes().detachByForce(name);
-    } else if (in.has("movable") && !readOnly) {
-      claim =
-          Claim.issue(call.fs(), call.volumes().identity(name), RealWorld.INSTANCE.secure())
-              .number();
-    }
+    requireWholeSectors();
+    String label = directory.getFileName() + "-" + UUID.randomUUID().toString().substring(0, 8);
+    String cluster = clusterId(call.fs());
+    return new Tickets(call.volumes().attacher().leases())
+        .issue(
+            name,
+            terms(),
+            set.name(),
+            ticket -> {
+              Mapping mapping =
+                  new Mapping(
+                      directory,
+                      recordedCluster,
+                      cluster,
+                      name.toString(),
+                      ticket,
+                      label,
+                      chosen,
+                      set);
+              try {
+                serve(mapping);
+                return mapping;
+              } catch (IOException | RuntimeException e) {
+                mapping.remove(true);
+                throw e;
+              }
+            },
+            mapping -> mapping.remove(true));
+  }
 
-    Mapping mapping =
-        new Mapping(
-            directory,
-            recordedCluster,
-            clusterId(call.fs()),
-            name.toString(),
-            access(claim),
-            VolumeIdentity.of(call.fs(), name, !readOnly),
-            directory.getFileName() + "-" + UUID.randomUUID().toString().substring(0, 8),
-            chosen,
-            set);
-    try {
-      serve(mapping);
-      // Another host may have passed the first check at the same time.
-      requireOnlyWriter(set, Duration.ZERO);
-      return mapping;
-    } catch (IOException | RuntimeException e) {
-      mapping.remove(true);
-      throw e;
-    }
+  private Catalog catalog() throws UsageException, IOException {
+    return call.volumes().attacher().catalog();
   }
 
   static String clusterId(AshlarFileSystem fs) throws AshlarException {
     return Long.toHexString(fs.admin().status().cluster());
   }
 
-  private Mapping.Access access(long claim) throws UsageException, IOException {
-    long attachment =
+  private AttachmentRow.Terms terms() throws UsageException, IOException {
+    long permit =
         in.has("while") ? call.fs().resolve(in.text("while", ""), false).attr().inode() : 0;
-    return new Mapping.Access(readOnly, in.has("shared"), attachment, claim);
+    return Tickets.terms(readOnly, in.has("shared"), in.has("movable"), permit);
   }
 
   /**
@@ -293,6 +286,7 @@ public final class MapAction {
     List<String> key = new ArrayList<>(settings.arguments());
     key.add(in.has("log") ? MappingProcesses.logFile(in).toString() : "");
     key.add(System.getProperty("java.class.path"));
+    key.add(Release.VERSION);
     key.add(Files.readSymbolicLink(Path.of("/proc/self/ns/net")).toString());
     key.add(ClientUnits.prepareScope() ? "" : Files.readString(Path.of("/proc/self/cgroup")));
     return key;
@@ -332,8 +326,7 @@ public final class MapAction {
     return LocalDevice.Driver.LOOP;
   }
 
-  /** Without this check, a second writer would learn of the first only from I/O errors. */
-  private void requireMappable(MappingSet set) throws UsageException, IOException {
+  private void requireWholeSectors() throws UsageException, IOException {
     VolumeInfo info = call.volumes().info(name);
     if (info.sizeBytes() % LocalDevice.SECTOR_BYTES != 0) {
       long rounded =
@@ -345,48 +338,6 @@ public final class MapAction {
               + ShellWords.command("ashlar volume resize %s %s", name.volume(), rounded)
               + " first");
     }
-    requireOnlyWriter(set, WRITER_WAIT);
-  }
-
-  private void requireOnlyWriter(MappingSet set, Duration wait) throws UsageException, IOException {
-    Deadline deadline = new Deadline(RealWorld.INSTANCE, wait);
-    Recall recall = new Recall(call.fs(), RealWorld.INSTANCE);
-    while (!readOnly) {
-      Optional<String> writer = otherWriter(call.volumes().info(name), set);
-      if (writer.isEmpty()) {
-        return;
-      }
-      if (!deadline.pause()) {
-        throw Mapping.inUse(
-            "Volume "
-                + name
-                + " is attached by "
-                + writer.get()
-                + "; disconnect its clients first, or add --read-only");
-      }
-      if (Recall.isMapping(writer.get())) {
-        recall.request(call.volumes().identity(name));
-      }
-    }
-  }
-
-  /** Finds another writer. A writable mapping counts even without a lease, due to its cache. */
-  private Optional<String> otherWriter(VolumeInfo info, MappingSet set) {
-    String kind =
-        new Mapping.Access(false, in.has("shared"), 0, in.has("movable") ? 1 : 0).clientSuffix();
-    List<String> sharers =
-        info.clients().stream()
-            .filter(client -> admitsOthers() && String.valueOf(client.address()).endsWith(kind))
-            .map(VolumeInfo.Client::gateway)
-            .toList();
-    Stream<String> mappings =
-        info.clients().stream()
-            .filter(client -> !client.readOnly())
-            .map(VolumeInfo.Client::gateway)
-            .filter(Recall::isMapping);
-    return Stream.concat(Stream.ofNullable(info.servedBy()), mappings)
-        .filter(gateway -> !gateway.contains(set.name()) && !sharers.contains(gateway))
-        .findFirst();
   }
 
   /** The masters under which the volume is mapped already. Some may have changed since. */

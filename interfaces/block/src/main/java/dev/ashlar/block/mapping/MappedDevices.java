@@ -97,7 +97,7 @@ public final class MappedDevices {
           mapping.volume(),
           device.map(found -> found.path().toString()).orElse(null),
           device.map(found -> found.driver().toString()).orElse(null),
-          mapping.access().readOnly(),
+          mapping.readOnly(),
           state,
           pid,
           gatewayPid,

@@ -2,7 +2,6 @@ package dev.ashlar.block.mapping;
 
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.process.PidFile;
-import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.BootId;
 import dev.ashlar.linux.LocalFiles;
@@ -12,11 +11,11 @@ import dev.ashlar.mount.linux.KernelMount;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
-import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
-import dev.ashlar.volume.hosting.VolumeHost;
-import dev.ashlar.volume.lease.Claim;
-import dev.ashlar.volume.lease.VolumeIdentity;
+import dev.ashlar.volume.hosting.Tickets;
+import dev.ashlar.volume.lease.GatewayEndpoint;
+import dev.ashlar.volume.lease.Ticket;
 import java.io.IOException;
 import java.io.Reader;
 import java.io.StringWriter;
@@ -42,7 +41,7 @@ import org.slf4j.LoggerFactory;
 /**
  * The record of a mapped volume: a directory that outlives the mapping's processes.
  *
- * @param identity of the volume when it was mapped; see {@link VolumeIdentity}
+ * @param ticket lets each of its gateways return to the same attachment
  * @param label of the block device. It is unique, because the device of an earlier mapping may
  *     still be held open
  */
@@ -51,8 +50,7 @@ record Mapping(
     String cluster,
     String clusterId,
     String volume,
-    Access access,
-    String identity,
+    Ticket ticket,
     String label,
     LocalDevice.Driver driver,
     MappingSet set) {
@@ -67,18 +65,6 @@ record Mapping(
 
   /** Below the limit of a gateway, because concurrent commands may choose the same mapping set. */
   private static final int FULL_MAPPINGS = 64;
-
-  /**
-   * See {@link VolumeHost#connectMapping}.
-   *
-   * @param claim the number of a movable mapping's {@link Claim}, otherwise 0
-   */
-  record Access(boolean readOnly, boolean shared, long attachment, long claim) {
-    /** How other hosts recognise a mapping that admits others in the list of clients. */
-    String clientSuffix() {
-      return shared ? " (shared)" : claim != 0 ? " (movable)" : "";
-    }
-  }
 
   /**
    * Why a device does not work although its processes run.
@@ -154,12 +140,7 @@ record Mapping(
             saved.getProperty("cluster", ""),
             saved.getProperty("clusterId", ""),
             saved.getProperty("volume", ""),
-            new Access(
-                Boolean.parseBoolean(saved.getProperty("readOnly")),
-                Boolean.parseBoolean(saved.getProperty("shared")),
-                Long.parseLong(saved.getProperty("attachment", "0")),
-                Long.parseLong(saved.getProperty("claim", "0"))),
-            saved.getProperty("identity", ""),
+            Tickets.load(saved),
             saved.getProperty("label", name),
             LocalDevice.Driver.valueOf(saved.getProperty("driver", "NBD")),
             new MappingSet(directory.resolveSibling(saved.getProperty("group", name)))));
@@ -174,12 +155,9 @@ record Mapping(
     Properties saved = new Properties();
     saved.setProperty("cluster", cluster);
     saved.setProperty("volume", volume);
-    saved.setProperty("readOnly", String.valueOf(access.readOnly));
-    saved.setProperty("shared", String.valueOf(access.shared));
-    saved.setProperty("attachment", String.valueOf(access.attachment));
-    saved.setProperty("claim", String.valueOf(access.claim));
+    Tickets.save(ticket, saved);
     saved.setProperty("clusterId", clusterId);
-    saved.setProperty("identity", identity);
+
     saved.setProperty("label", label);
     saved.setProperty("driver", driver.name());
     saved.setProperty("group", set.name());
@@ -198,31 +176,13 @@ record Mapping(
   }
 
   /** Whether the device may go on, which includes that the kernel's cache is still valid. */
-  boolean continues(AshlarFileSystem fs) throws AshlarException {
-    return Calls.orElse(
-        () -> {
-          if (access.attachment != 0) {
-            var _ = fs.getattr(access.attachment);
-          }
-          String current = VolumeIdentity.of(fs, VolumeRef.parse(volume), !access.readOnly);
-          if (access.claim != 0) {
-            return VolumeIdentity.continuesMovable(identity, current) && !claim(fs).isSuperseded();
-          }
-          return access.shared
-              ? VolumeIdentity.continuesShared(identity, current)
-              : VolumeIdentity.continues(identity, current, set.gatewaySocket());
-        },
-        false,
-        ErrorCode.NOT_FOUND);
+  boolean continues(Catalog catalog) throws AshlarException {
+    return ticket.isValid(
+        catalog, VolumeRef.parse(volume), GatewayEndpoint.of(set.gatewaySocket()));
   }
 
-  Claim claim(AshlarFileSystem fs) {
-    return new Claim(fs, inode(), access.claim);
-  }
-
-  /** The log that was mapped. Its name may now belong to another. */
-  long inode() {
-    return Long.parseLong(identity.split("/", 2)[0]);
+  boolean readOnly() {
+    return !ticket.terms().writes();
   }
 
   /** Whether the mapping was made with one of these masters. Others may have changed since. */

@@ -15,6 +15,7 @@ import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.volume.catalog.ChangeFeed;
 import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.Client;
 import dev.ashlar.volume.hosting.VolumeConnection;
 import dev.ashlar.volume.hosting.VolumeHost;
 import dev.ashlar.volume.lifecycle.VolumeService;
@@ -31,6 +32,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Exports the mappings of a set by their labels. */
 final class MappingExports implements Exports {
+  private static final String ENDED =
+      "The volume was taken by another host, detached by force, replaced or removed; unmap it here";
   private static final Duration EARLIER_CONNECTION_TIMEOUT = Duration.ofMinutes(1);
 
   private final MappingSet set;
@@ -82,26 +85,19 @@ final class MappingExports implements Exports {
     throw new AshlarException(ErrorCode.NOT_FOUND, "This gateway serves only mapped volumes");
   }
 
-  @Override
-  public Use open(String name, boolean readOnly) throws AshlarException {
-    return open(name, readOnly, "a mapping");
-  }
-
   /** Fails with PERMISSION only if the mapping must never continue. */
   @Override
-  public Use open(String name, boolean readOnly, String client) throws AshlarException {
+  public Use open(String name, boolean readOnly, Client client) throws AshlarException {
     try {
       Optional<Mapping> mapping = Mapping.find(set, name.substring(name.indexOf('/') + 1));
-      Use use = mapping.isPresent() ? open(mapping.get(), client) : null;
+      Use use = mapping.isPresent() ? open(mapping.get(), client.address()) : null;
       if (use != null) {
         return use;
       }
     } catch (IOException | InterruptedException e) {
       throw new AshlarException(ErrorCode.UNAVAILABLE, Program.explain(e), e);
     }
-    throw new AshlarException(
-        ErrorCode.PERMISSION,
-        "The volume was taken by another host, detached by force, replaced or removed; unmap it here");
+    throw new AshlarException(ErrorCode.PERMISSION, ENDED);
   }
 
   /**
@@ -119,23 +115,20 @@ final class MappingExports implements Exports {
     VolumeConnection connection = null;
     Use use = null;
     try {
-      connection = mapping.continues(fs) ? connect(mapping, client) : null;
+      connection =
+          mapping.continues(volumes.attacher().catalog()) ? connect(mapping, client) : null;
       if (connection != null
-          && mapping.continues(fs)) { // from now on, the gateway notices a detach
+          && mapping.continues(
+              volumes.attacher().catalog())) { // from now on, the gateway notices a detach
         VolumeConnection opened = connection;
         MappingMonitor monitor =
             new MappingMonitor(
-                mapping,
-                fs,
-                volumes,
-                opened.device(),
-                changes,
-                () -> spaceWaiters.isWaiting(name(mapping)));
+                mapping, fs, volumes, opened, changes, () -> spaceWaiters.isWaiting(name(mapping)));
         observers.put(name(mapping), monitor.observer());
         use =
             new Use(
                 opened.device(),
-                () -> {
+                _ -> {
                   observers.remove(name(mapping));
                   monitor.close();
                   release(mapping, opened);
@@ -151,18 +144,14 @@ final class MappingExports implements Exports {
     }
   }
 
-  private VolumeConnection connect(Mapping mapping, String client) throws IOException {
+  private @Nullable VolumeConnection connect(Mapping mapping, String client) throws IOException {
     VolumeRef volume = VolumeRef.parse(mapping.volume());
-    Mapping.Access access = mapping.access();
-    if (access.readOnly()) {
-      return host.connect(volume, true, client);
-    }
     try {
-      String described = client + access.clientSuffix();
-      return access.claim() != 0
-          ? host.connectMovable(volume, access.claim(), access.attachment(), described)
-          : host.connectMapping(volume, access.shared(), access.attachment(), described);
+      return host.connectMapping(volume, mapping.ticket(), client);
     } catch (AshlarException e) {
+      if (!mapping.continues(volumes.attacher().catalog())) {
+        return null;
+      }
       throw switch (e.code()) {
         case DATA_LOST ->
             new FailedException(
@@ -176,6 +165,7 @@ final class MappingExports implements Exports {
             new FailedException(
                 "This host has too many mapped volumes: unmap one, or add --log with a new file to start further processes",
                 e);
+
         default -> e;
       };
     }

@@ -74,7 +74,7 @@ public final class MappingMetrics {
         Mapping.load(directory)
             .ifPresent(mapping ->
                 all.computeIfAbsent(
-                        new MappedVolume(mapping.volume(), mapping.access().readOnly()),
+                        new MappedVolume(mapping.volume(), mapping.readOnly()),
                         _ -> new RequestCounts())
                     .addAll(mapping.savedRequests()));
       } catch (IOException e) {

@@ -4,7 +4,6 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.cli.gateway.RequestCounts;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Snapshots;
-import dev.ashlar.client.recall.DirectoryRecall;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -17,7 +16,7 @@ import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.volume.catalog.ChangeFeed;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
-import dev.ashlar.volume.lease.Recall;
+import dev.ashlar.volume.hosting.VolumeConnection;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.time.Duration;
@@ -31,8 +30,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Accompanies a mapping while it is connected to its gateway: holds its snapshot, enlarges its
- * device, answers a {@link Recall}, and records its problems for {@code volume mapped} and its
- * requests for {@code volume metrics}.
+ * device, answers a recall, and records its problems for {@code volume mapped} and its requests for
+ * {@code volume metrics}.
  */
 final class MappingMonitor implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(MappingMonitor.class);
@@ -48,12 +47,10 @@ final class MappingMonitor implements AutoCloseable {
   private final VolumeRef name;
   private final AshlarFileSystem fs;
   private final VolumeService volumes;
+  private final VolumeConnection connection;
   private final BlockDevice volume;
   private final BooleanSupplier waitsForSpace;
   private final ChangeFeed.Subscription changes;
-
-  /** The live directory if the volume is part of its snapshot, otherwise 0. */
-  private final long frozenDirectory;
 
   private final Deadline holdCheck = new Deadline(RealWorld.INSTANCE, HOLD_CHECK_INTERVAL);
   private final World.Signal closing = RealWorld.INSTANCE.signal();
@@ -66,13 +63,13 @@ final class MappingMonitor implements AutoCloseable {
   private @Nullable LocalDevice device;
   private OptionalLong completedWhileWaiting = OptionalLong.empty();
   private long size;
-  private Optional<String> answeredRecall;
+  private OptionalLong answeredRecall;
 
   MappingMonitor(
       Mapping mapping,
       AshlarFileSystem fs,
       VolumeService volumes,
-      BlockDevice volume,
+      VolumeConnection connection,
       ChangeFeed feed,
       BooleanSupplier waitsForSpace)
       throws AshlarException {
@@ -80,14 +77,12 @@ final class MappingMonitor implements AutoCloseable {
     this.mapping = mapping;
     this.fs = fs;
     this.volumes = volumes;
-    this.volume = volume;
+    this.connection = connection;
+    volume = connection.device();
     name = VolumeRef.parse(mapping.volume());
-    long inode = mapping.inode();
-    frozenDirectory =
-        SnapshotIds.isFrozen(inode) ? DirectoryRecall.directoryOf(fs, name.snapshot(), inode) : 0;
-    changes =
-        feed.subscribe(change ->
-            change.inode() == inode || (frozenDirectory != 0 && change.inode() == frozenDirectory));
+    long inode = mapping.ticket().log();
+    // A recall of the snapshot of a directory is an event of the live one.
+    changes = feed.subscribe(change -> change.inode() == inode || SnapshotIds.isFrozen(inode));
     requests.addAll(mapping.savedRequests()); // those of earlier connections
     answeredRecall = latestRecall();
     renewHold();
@@ -154,7 +149,7 @@ final class MappingMonitor implements AutoCloseable {
   }
 
   private Mapping.@Nullable Problem checkMasters() throws InterruptedException {
-    Optional<String> recall;
+    OptionalLong recall;
     try {
       recall = MappingSet.within(PATIENCE, this::askMasters);
     } catch (TimeoutException e) {
@@ -164,8 +159,7 @@ final class MappingMonitor implements AutoCloseable {
       boolean refused = e instanceof AshlarException a && a.code() == ErrorCode.PERMISSION;
       return new Mapping.Problem(refused ? "refused" : "hung", Program.explain(e));
     }
-    boolean withdrawn = recall.equals(Optional.of(""));
-    if (!withdrawn && !recall.equals(answeredRecall)) {
+    if (!recall.equals(answeredRecall)) {
       answeredRecall = recall;
       answerRecall();
     }
@@ -199,8 +193,8 @@ final class MappingMonitor implements AutoCloseable {
     return null;
   }
 
-  private Optional<String> askMasters() throws AshlarException {
-    Optional<String> recall = latestRecall();
+  private OptionalLong askMasters() throws AshlarException {
+    OptionalLong recall = latestRecall();
     if (recall.isPresent() && holdExpiry.expired()) {
       Calls.attempt(this::renewHold, ErrorCode.NOT_FOUND); // it may have been renamed meanwhile
     }
@@ -209,16 +203,13 @@ final class MappingMonitor implements AutoCloseable {
   }
 
   /**
-   * Is empty once the log has been removed or replaced, which counts as a recall too. Otherwise a
-   * read-only mapping of a volume blocks nothing, and stays.
+   * Counts the recalls. It is empty once the log has been removed or replaced, which counts as one
+   * too.
    */
-  private Optional<String> latestRecall() throws AshlarException {
-    String token = Calls.orNull(() -> Recall.latest(fs, mapping.inode()), ErrorCode.NOT_FOUND);
-    if (token != null && frozenDirectory != 0) {
-      return Optional.of(DirectoryRecall.latest(fs, frozenDirectory, mapping.inode()));
-    }
-    boolean exempt = mapping.access().readOnly() && !name.isSnapshot();
-    return Optional.ofNullable(token).map(present -> exempt ? "" : present);
+  private OptionalLong latestRecall() throws AshlarException {
+    return Calls.attempt(() -> fs.listxattrs(mapping.ticket().log()), ErrorCode.NOT_FOUND)
+        ? OptionalLong.of(connection.recalls())
+        : OptionalLong.empty();
   }
 
   /** The device goes first, so the volume is released only when nothing can reach it any more. */

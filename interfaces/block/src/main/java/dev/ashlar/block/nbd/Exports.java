@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.hosting.Client;
 import dev.ashlar.volume.inspection.VolumeDiff;
 import java.net.SocketAddress;
 import java.util.List;
@@ -21,10 +22,19 @@ public interface Exports {
    * @param beforeChange runs before each request that changes the device
    */
   record Use(
-      BlockDevice device, Runnable release, CompletableFuture<?> revoked, Check beforeChange) {
+      BlockDevice device, Release release, CompletableFuture<?> revoked, Check beforeChange) {
     public Use(BlockDevice device, Runnable release) {
-      this(device, release, new CompletableFuture<>(), () -> {});
+      this(device, _ -> release.run(), new CompletableFuture<>(), () -> {});
     }
+  }
+
+  /** Ends the use of a device. */
+  @FunctionalInterface
+  interface Release {
+    /**
+     * @param byClient whether the client has closed the connection
+     */
+    void run(boolean byClient);
   }
 
   /** Admits a request, or fails it. */
@@ -39,16 +49,11 @@ public interface Exports {
   Description describe(String name) throws AshlarException;
 
   /**
-   * Opens an export. Simultaneous connections to it in the same mode share one device.
+   * Opens an export. Simultaneous connections of one client in the same mode share one device.
    *
    * @param readOnly for a client that may neither write nor keep a writer out
    */
-  Use open(String name, boolean readOnly) throws AshlarException;
-
-  /** Like {@link #open(String, boolean)}, with a description of the client for operators. */
-  default Use open(String name, boolean readOnly, String client) throws AshlarException {
-    return open(name, readOnly);
-  }
+  Use open(String name, boolean readOnly, Client client) throws AshlarException;
 
   /** The snapshots against which {@link #changes} can compare an export. */
   default List<String> bitmaps(String name) throws AshlarException {

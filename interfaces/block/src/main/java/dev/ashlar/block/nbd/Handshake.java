@@ -4,6 +4,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.hosting.Client;
 import java.io.IOException;
 import java.net.ProtocolException;
 import java.nio.BufferUnderflowException;
@@ -35,7 +36,7 @@ final class Handshake implements AutoCloseable {
   }
 
   private final Wire wire;
-  private final String client;
+  private final Client client;
   private final @Nullable TlsSession tls;
   private Exports exports;
 
@@ -46,9 +47,9 @@ final class Handshake implements AutoCloseable {
   private boolean structuredReplies;
   private final MetaContexts contexts = new MetaContexts();
   private @Nullable Session session;
-  private Runnable release = () -> {};
+  private Exports.Release release = _ -> {};
 
-  Handshake(Wire wire, String client, Exports exports, @Nullable TlsSession tls) {
+  Handshake(Wire wire, Client client, Exports exports, @Nullable TlsSession tls) {
     this.client = client;
     this.tls = tls;
     this.wire = wire;
@@ -227,7 +228,7 @@ final class Handshake implements AutoCloseable {
           new Session(name, use, structuredReplies, contexts.open(exports, name, use.device()));
     } catch (AshlarException | RuntimeException e) {
       contexts.close();
-      use.release().run();
+      use.release().run(false);
       throw e;
     }
     release = use.release();
@@ -286,6 +287,6 @@ final class Handshake implements AutoCloseable {
   @Override
   public void close() {
     contexts.close();
-    release.run();
+    release.run(wire.wasClosedByClient());
   }
 }

@@ -1,12 +1,14 @@
 package dev.ashlar.block.nbd;
 
 import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.linux.ProcFs;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.Exposure;
 import dev.ashlar.protocol.security.HandshakeLimit;
 import dev.ashlar.protocol.security.RefusalLog;
+import dev.ashlar.volume.hosting.Client;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ProtocolException;
@@ -17,6 +19,7 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
@@ -181,14 +184,24 @@ public final class NbdServer implements AutoCloseable {
     }
   }
 
-  private static String describeClient(SocketChannel channel) throws IOException {
+  private static Client describeClient(SocketChannel channel) throws IOException {
     if (channel.getRemoteAddress() instanceof InetSocketAddress inet) {
       String host = inet.getHostString();
-      return (host.contains(":") ? "[" + host + "]" : host) + ":" + inet.getPort();
+      // Each host has loopback addresses of its own.
+      return new Client(
+          inet.getAddress().isLoopbackAddress() ? host + "/" + hostName() : host,
+          (host.contains(":") ? "[" + host + "]" : host) + ":" + inet.getPort());
     }
-    return channel.supportedOptions().contains(ExtendedSocketOptions.SO_PEERCRED)
-        ? "local user " + channel.getOption(ExtendedSocketOptions.SO_PEERCRED).user().getName()
-        : "a local user";
+    if (!channel.supportedOptions().contains(ExtendedSocketOptions.SO_PEERCRED)) {
+      return new Client("local", "a local user");
+    }
+
+    String user = channel.getOption(ExtendedSocketOptions.SO_PEERCRED).user().getName();
+    return new Client(user + "/" + hostName(), "local user " + user);
+  }
+
+  private static String hostName() {
+    return ProcFs.read(Path.of("/proc/sys/kernel/hostname"));
   }
 
   private @Nullable TlsSession tlsSession(SocketChannel channel, Wire wire) throws IOException {

@@ -6,6 +6,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.volume.hosting.Client;
 import dev.ashlar.volume.inspection.VolumeDiff;
 import java.util.List;
 import java.util.function.Consumer;
@@ -29,14 +30,9 @@ record PermittedExports(Exports all, PeerIdentity client, Consumer<String> refus
   }
 
   @Override
-  public Use open(String name, boolean readOnly) throws AshlarException {
-    return open(name, readOnly, "a client");
-  }
-
-  @Override
-  public Use open(String name, boolean readOnly, String address) throws AshlarException {
+  public Use open(String name, boolean readOnly, Client source) throws AshlarException {
     check(name);
-    return all.open(name, readOnly || client.readOnly(), client.name() + " at " + address);
+    return all.open(name, readOnly || client.readOnly(), source.authenticatedAs(client.name()));
   }
 
   @Override

@@ -89,6 +89,7 @@ final class Transmission {
       Request request = Request.decode(wire.receive(Request.BYTES));
       if (request.type() == Nbd.CMD_DISC) {
         disconnecting = true;
+        wire.noteClosedByClient();
         break;
       }
       Request.Failure failure = request.validate(session);

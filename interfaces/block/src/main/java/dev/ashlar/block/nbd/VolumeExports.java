@@ -3,6 +3,7 @@ package dev.ashlar.block.nbd;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.Client;
 import dev.ashlar.volume.hosting.VolumeConnection;
 import dev.ashlar.volume.hosting.VolumeHost;
 import dev.ashlar.volume.inspection.VolumeDiff;
@@ -40,12 +41,7 @@ public final class VolumeExports implements Exports {
   }
 
   @Override
-  public Use open(String export, boolean readOnlyClient) throws AshlarException {
-    return open(export, readOnlyClient, "a client");
-  }
-
-  @Override
-  public Use open(String export, boolean readOnlyClient, String client) throws AshlarException {
+  public Use open(String export, boolean readOnlyClient, Client client) throws AshlarException {
     VolumeRef name = parse(export);
     VolumeConnection connection = host.connect(name, readOnlyClient || isReadOnly(name), client);
     return new Use(

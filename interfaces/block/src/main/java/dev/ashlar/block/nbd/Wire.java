@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.time.Duration;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.regex.Pattern;
 import java.util.stream.LongStream;
 import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +19,8 @@ final class Wire implements AutoCloseable {
   private static final int INPUT_BYTES = 32 << 10;
   private static final long NOT_WAITING = Long.MIN_VALUE;
 
+  private static final Pattern RESET = Pattern.compile("Connection reset|Broken pipe");
+
   private final SocketChannel channel;
   private final ByteBuffer input = ByteBuffer.allocate(INPUT_BYTES).flip();
   private final ReentrantLock sendLock = new ReentrantLock();
@@ -27,6 +30,7 @@ final class Wire implements AutoCloseable {
   private volatile boolean negotiated;
   private volatile boolean idle;
   private volatile boolean draining;
+  private volatile boolean closedByClient;
 
   /** Keeps other threads from sending until it is closed. */
   interface Message extends AutoCloseable {
@@ -59,7 +63,34 @@ final class Wire implements AutoCloseable {
   }
 
   private int read(ByteBuffer target) throws IOException {
-    return tls == null ? channel.read(target) : tls.read(target);
+    try {
+      int count = tls == null ? channel.read(target) : tls.read(target);
+      if (count < 0 && !draining) {
+        noteClosedByClient();
+      }
+      return count;
+    } catch (IOException e) {
+      throw noteFailure(e);
+    }
+  }
+
+  /** A reset comes from the client's host, unlike a timeout. Java has no type for either. */
+  private IOException noteFailure(IOException failure) {
+    if (RESET.matcher(String.valueOf(failure.getMessage())).lookingAt()) {
+      noteClosedByClient();
+    }
+    return failure;
+  }
+
+  void noteClosedByClient() {
+    closedByClient = true;
+  }
+
+  /**
+   * Whether the client has ended the connection. Otherwise it may be cut off, and still running.
+   */
+  boolean wasClosedByClient() {
+    return closedByClient;
   }
 
   /** Waits, without a timeout, for the next request. Returns false at the end of the stream. */
@@ -138,6 +169,8 @@ final class Wire implements AutoCloseable {
           }
         }
       }
+    } catch (IOException e) {
+      throw noteFailure(e);
     } finally {
       sendingSinceNs = NOT_WAITING;
       sendLock.unlock();

@@ -8,6 +8,7 @@ import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.query.ExtentQueries;
 import dev.ashlar.master.state.access.Permissions;
 import dev.ashlar.master.state.access.QueryGuard;
+import dev.ashlar.master.state.access.VolumeRights;
 import dev.ashlar.master.state.snapshot.Retention;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -27,6 +28,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
@@ -49,6 +51,13 @@ public record RestrictedContent(
   public ExtentReply.Extents extents(ExtentRequest.GetExtents m) {
     pins.beginOpen(m.inode());
     try {
+      ForeignLane.Granted granted = metadata.read(t -> foreignExtents(t, m)).orElse(null);
+      if (granted != null) {
+        if (m.client() != 0) {
+          pins.pin(m.inode(), granted.page().version()); // one for the caller would open all of it
+        }
+        return narrow(granted.page(), granted.ranges());
+      }
       ExtentReply.Extents page =
           metadata.read(t -> {
             requireVersion(t, m.inode(), m.version());
@@ -67,6 +76,17 @@ public record RestrictedContent(
     List<List<Range>> ranges = new ArrayList<>();
     page.chunks().forEach(_ -> ranges.add(new ArrayList<>()));
     page.extents().forEach(e -> ranges.get(e.chunk()).add(new Range(e.chunkOffset(), e.length())));
+    return narrow(page, ranges);
+  }
+
+  /** Grants name positions, which are never reused, so they hold for every version of a lane. */
+  private Optional<ForeignLane.Granted> foreignExtents(Tables t, ExtentRequest.GetExtents m) {
+    VolumeRights rights = new VolumeRights(t, caller);
+    return Optional.ofNullable(rights.foreignLane(m.inode()))
+        .map(lane -> new ForeignLane(t, rights, lane).narrow(queries(t).extents(m)));
+  }
+
+  private ExtentReply.Extents narrow(ExtentReply.Extents page, List<List<Range>> ranges) {
     List<ExtentReply.Chunk> chunks =
         IntStream.range(0, ranges.size())
             .mapToObj(i -> tokenIssuer.narrow(page.chunks().get(i), ranges.get(i)))
@@ -112,6 +132,9 @@ public record RestrictedContent(
       if (pins.isPinnedBy(caller, pin.inode(), pin.version())
           || (permissions.mayRead(pin.inode()) && isOpenToReaders(t, pin.inode(), pin.version()))) {
         pins.pinFor(caller, pin.inode(), pin.version());
+        renewed.add(pin);
+      } else if (new VolumeRights(t, caller, permissions).foreignLane(pin.inode()) != null) {
+        pins.pin(pin.inode(), pin.version());
         renewed.add(pin);
       }
     }

@@ -10,6 +10,7 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -112,6 +113,18 @@ public final class CommandGuard {
 
   public TreeRules trees() {
     return new TreeRules(c, caller, permissions, entries);
+  }
+
+  public VolumeRights volumes() {
+    return new VolumeRights(c, caller, permissions);
+  }
+
+  /** Requires the right to attach a subject on these terms. */
+  public void attach(AttachmentCommand.Attach m) {
+    new VolumeRights(c.stored(), caller).requireRead(m.subject());
+    if (m.terms().writes()) {
+      volumes().requireWrite(m.subject());
+    }
   }
 
   /** The refusal of a command that limited credentials can never use. */

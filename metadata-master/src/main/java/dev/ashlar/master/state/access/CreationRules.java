@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.access;
 
+import dev.ashlar.master.state.catalog.VolumeTable;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.NodeType;
@@ -7,6 +8,7 @@ import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.VolumeRow;
 
 /**
  * The permissions for commands that create inodes. Each {@code permit} returns its command with the
@@ -80,7 +82,13 @@ public record CreationRules(Changes c, Caller caller, Permissions permissions, E
     m.sources().forEach(source -> permissions.toRead(c, source).requireRead(source));
     m.files().stream()
         .limit(ExtentCommand.Freeze.MAX_FILES)
-        .forEach(file -> entries.create(m.directory(), file.name(), NodeType.FILE));
+        .forEach(file -> {
+          if (new VolumeTable(c).ofFile(file.source()) instanceof VolumeRow volume) {
+            new VolumeRights(c, caller, permissions).requireOwner(volume.id());
+          } else {
+            entries.create(m.directory(), file.name(), NodeType.FILE);
+          }
+        });
     return newInodes().assignOwner(m);
   }
 

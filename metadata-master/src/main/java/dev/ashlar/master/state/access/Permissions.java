@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Tables;
@@ -15,6 +16,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.internal.volume.ReservedNames;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -24,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The access of one caller to inodes and names in one state of the tree. An inode is accessible if
@@ -48,14 +51,7 @@ public final class Permissions {
   public Permissions(Tables t, Caller caller) {
     this.t = t;
     this.caller = caller;
-    scope =
-        new Scope(
-            caller,
-            t.level() >= OldLevel.GUARDS,
-            t.level() >= OldLevel.VOLUME_PREFIXES,
-            t.level() >= FeatureLevel.KEPT_VOLUMES
-                ? () -> RevocationTable.revokedUntilMs(t, caller.name())
-                : null);
+    scope = new Scope(caller, t.level() >= OldLevel.GUARDS, t.level() >= OldLevel.VOLUME_PREFIXES);
   }
 
   Scope scope() {
@@ -117,6 +113,11 @@ public final class Permissions {
   }
 
   boolean allows(long inode, int wanted) {
+    return allowsByPath(inode, wanted) || new VolumeRights(t, caller, this).opens(inode, wanted);
+  }
+
+  /** Like {@link #allows}, without what the rows of volumes add. */
+  boolean allowsByPath(long inode, int wanted) {
     InodeRow row = t.inode(inode);
     if (row == null) {
       Tombstones.Tombstone deleted = Tombstones.find(t, inode);
@@ -127,7 +128,17 @@ public final class Permissions {
     boolean byMode =
         Mode.of(t, row.attr()).allows(caller, wanted)
             || (row.attr().uid() == caller.uid() && isOpen(inode));
-    return anyName(row, name -> grants(name, wanted, byMode), byMode);
+    return wanted != STAT && isSharedLaneOfEarlierRelease(row)
+        ? byMode && anyName(row, this::isInside, byMode)
+        : anyName(row, name -> grants(name, wanted, byMode), byMode);
+  }
+
+  /** In the snapshot of a directory, a clone still has links to the lanes of its origin. */
+  private boolean isSharedLaneOfEarlierRelease(InodeRow file) {
+    return SnapshotIds.isFrozen(file.attr().inode())
+        && file.attr().links() > 1
+        && ReservedNames.isLane(file.name())
+        && t.level() >= FeatureLevel.VOLUME_ROWS;
   }
 
   private boolean grants(Location name, int wanted, boolean byMode) {
@@ -247,7 +258,7 @@ public final class Permissions {
   Location requireLookup(InodeRow directory, String name) {
     Inodes.validName(t, name);
     Location entry = locate(directory, name);
-    if (!isVisible(entry)) {
+    if (!isVisible(entry) && !isOpenedByRow(t.entry(directory.attr().inode(), name))) {
       throw denied(
           entry.path(),
           scope.contains(entry.path()) || scope.leadsToSubtree(entry.path())
@@ -255,6 +266,10 @@ public final class Permissions {
               : scope.isClosed(entry.path()) ? CLOSED : limits());
     }
     return entry;
+  }
+
+  private boolean isOpenedByRow(@Nullable EntryRow entry) {
+    return entry != null && new VolumeRights(t, caller, this).opens(entry.inode(), STAT);
   }
 
   /** Requires ownership. As with fchmod, an open file need not be reachable by its path. */

@@ -1,24 +1,18 @@
 package dev.ashlar.master.state.access;
 
 import dev.ashlar.protocol.access.Caller;
-import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.internal.names.ClusterDirectories;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Compares absolute paths with the path and volume limits of a caller.
  *
  * @param guarded whether the feature level closes the {@link ClusterDirectories}
  * @param volumePrefixes whether the feature level has volume limits that are prefixes
- * @param revokedUntilMs the last time of issue for which the caller's name is revoked; null if the
- *     feature level gives limited callers no access to the volumes that they have removed
  */
-record Scope(
-    Caller caller, boolean guarded, boolean volumePrefixes, @Nullable LongSupplier revokedUntilMs) {
+record Scope(Caller caller, boolean guarded, boolean volumePrefixes) {
   boolean contains(String path) {
     return !caller.path().isEmpty() && isWithin(path, caller.path()) && !isClosed(path);
   }
@@ -52,12 +46,8 @@ record Scope(
     String name = path.substring(slash + 1);
     return isVolumeDirectory(path.substring(0, slash))
         && (volumePrefixes
-            ? VolumeFiles.isCovered(name, caller.volume()) || isOwnKeptVolume(name)
+            ? VolumeFiles.isCovered(name, caller.volume())
             : VolumeFiles.belongsTo(name, caller.volume()));
-  }
-
-  private boolean isOwnKeptVolume(String name) {
-    return revokedUntilMs != null && KeptVolumeNames.isCovered(name, caller, revokedUntilMs);
   }
 
   /** Prefixes of the entries of a directory that lead to the subtree or the volume. */
@@ -68,7 +58,7 @@ record Scope(
     }
     if (isVolumeDirectory(directory)) {
       prefixes.addAll(List.of(VolumeFiles.prefixOf(caller.volume()), VolumeFiles.TEMPORARY_PREFIX));
-      prefixes.add(KeptVolumeNames.prefixOf(caller));
+
     } else if (leadsToVolume(directory)) {
       prefixes.add(nextName(directory, VolumeFiles.DIRECTORY));
     }

@@ -90,22 +90,27 @@ public final class ContentChanges {
   }
 
   public static ContentChange of(ExtentCommand.ReplaceSnapshot m, InodeRow file, long size) {
+    return replacement(file, List.of(new Edit(0, size, 0, 0)), size, List.of(m.xattr()));
+  }
+
+  static ContentChange emptying(InodeRow snapshot) {
+    return replacement(snapshot, List.of(), 0, List.of());
+  }
+
+  private static ContentChange replacement(
+      InodeRow file, List<Edit> edits, long size, List<CommitFiles.Xattr> xattrs) {
+    long inode = file.attr().inode();
     return new ContentChange(
         Kind.REPLACE,
-        m.inode(),
-        m.inode(),
+        inode,
+        inode,
         0,
         0,
-        new PendingEdits(List.of(), List.of(new Edit(0, size, 0, 0))),
+        new PendingEdits(List.of(), edits),
         size,
         0,
         new CommitFiles.Name(
-            file.parent(),
-            List.of(),
-            0,
-            file.name(),
-            CommitFiles.Condition.ANY,
-            List.of(m.xattr())),
+            file.parent(), List.of(), 0, file.name(), CommitFiles.Condition.ANY, xattrs),
         false);
   }
 

@@ -1,10 +1,13 @@
 package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.attribute.Attributes;
+import dev.ashlar.master.state.catalog.RowWriter;
+import dev.ashlar.master.state.catalog.VolumeTable;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.file.DirectoryEntries;
 import dev.ashlar.master.state.file.LeaseTable;
 import dev.ashlar.master.state.lease.Journals;
+import dev.ashlar.master.state.protection.ReplicaGuard;
 import dev.ashlar.master.state.snapshot.SnapshotFence;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
@@ -17,6 +20,8 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -26,12 +31,16 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.Freeze;
 import dev.ashlar.protocol.message.ExtentCommand.ReplaceSnapshot;
 import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.LogState;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.protocol.message.VolumeSnapshotRow;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Creates frozen files, which have an {@link Origin} in place of extents, and replaces the content
@@ -43,7 +52,8 @@ public record Freezing(Changes c, DirectoryEntries names) {
   public Message freeze(Freeze m) {
     ExtentEdits.requireCount(m.files().size(), Freeze.MAX_FILES, "files to freeze");
     Inodes.directory(c, m.directory());
-    if (!Inodes.isVolumeDirectory(c, m.directory())) {
+    if (!Inodes.isVolumeDirectory(c, m.directory())
+        && m.directory() != new VolumeTable(c).head().directory()) {
       throw new Refusal(
           ErrorCode.INVALID,
           "A frozen file must be created in "
@@ -52,7 +62,21 @@ public record Freezing(Changes c, DirectoryEntries names) {
     }
     UsageLedger.requireCounted(c); // which follows the migration to extents
     List<Attr> sources = m.files().stream().map(file -> source(file.source())).toList();
-    List<Long> live = m.sources().stream().filter(id -> !SnapshotIds.isFrozen(id)).toList();
+    ErrorReply waiting = awaitJournals(m.sources());
+    if (waiting != null) {
+      return waiting;
+    }
+    List<MasterReply.Entry> created = new ArrayList<>();
+    for (int i = 0; i < sources.size(); i++) {
+      String name = m.files().get(i).name();
+      created.add(new MasterReply.Entry(name, create(m, name, sources.get(i))));
+    }
+    return new MasterReply.Entries(created, false);
+  }
+
+  /** Returns null if the files can be frozen now, and otherwise the reply that asks for a retry. */
+  public @Nullable ErrorReply awaitJournals(List<Long> files) {
+    List<Long> live = files.stream().filter(id -> !SnapshotIds.isFrozen(id)).toList();
     for (long inode : live) {
       if (Journals.openOf(c, inode) != null) {
         live.forEach(each -> SnapshotFence.raise(c, each));
@@ -65,12 +89,7 @@ public record Freezing(Changes c, DirectoryEntries names) {
       new LeaseTable(c).requireIdle(inode);
       SnapshotFence.lower(c, inode);
     }
-    List<MasterReply.Entry> created = new ArrayList<>();
-    for (int i = 0; i < sources.size(); i++) {
-      String name = m.files().get(i).name();
-      created.add(new MasterReply.Entry(name, create(m, name, sources.get(i))));
-    }
-    return new MasterReply.Entries(created, false);
+    return null;
   }
 
   /** The attributes of a named file, which may be in a directory snapshot. */
@@ -84,9 +103,68 @@ public record Freezing(Changes c, DirectoryEntries names) {
   }
 
   private Attr create(Freeze m, String name, Attr source) {
-    Command.Mknod node =
-        new Command.Mknod(m.directory(), name, MODE, m.uid(), m.gid(), source.policy());
-    long inode = new WriterCommands(c, names).mknod(node).attr().inode();
+    VolumeRow volume = new VolumeTable(c).ofFile(source.inode());
+    if (volume == null) {
+      Command.Mknod node =
+          new Command.Mknod(m.directory(), name, MODE, m.uid(), m.gid(), source.policy());
+      return freezeInto(new WriterCommands(c, names).mknod(node).attr().inode(), source);
+    }
+    String prefix = VolumeFiles.nameOf(volume) + "@";
+    if (volume.log() != source.inode()
+        || volume.transfer() != null
+        || !name.startsWith(prefix)
+        || m.directory() != new VolumeTable(c).directory()) {
+      throw VolumeTable.changed("The volume was renamed or removed");
+    }
+    return Inodes.existing(c, snapshot(volume, name.substring(prefix.length()), false, null).id())
+        .attr();
+  }
+
+  /**
+   * Takes a snapshot of a volume whose log has no journal. If the store has that state already, the
+   * snapshot is absorbed from the start.
+   */
+  public VolumeSnapshotRow snapshot(
+      VolumeRow volume, String name, boolean safety, VolumeSnapshotRow.@Nullable Receipt receipt) {
+    new VolumeTable(c).requireSettled(new VolumeTable(c).existing(volume.id()));
+    if (!SnapshotNames.isValid(name) || name.equals(ReceiveMarker.NAME)) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "The name of a snapshot " + SnapshotNames.RULE + ", and is not " + ReceiveMarker.NAME);
+    }
+    Attr log = Inodes.existing(c, volume.log()).attr();
+    long inode =
+        addFile(VolumeFiles.nameOf(volume) + "@" + name, log.uid(), log.gid(), log.policy());
+    LogState content = volume.content();
+    if (log.size() == content.absorbedBytes() && !content.baseUnknown()) {
+      content = content.emptied();
+    } else {
+      var _ = freezeInto(inode, log);
+    }
+    VolumeSnapshotRow snapshot =
+        new VolumeSnapshotRow(inode, volume.id(), name, content, safety, receipt);
+    new RowWriter(c).put(snapshot);
+    return snapshot;
+  }
+
+  /** Creates an empty file in the directory of the volumes, which the caller gives a row. */
+  public long addFile(String name, int uid, int gid, String policy) {
+    long directory = new VolumeTable(c).directory();
+    Inodes.validName(c, name);
+    new ReplicaGuard(c).requireTreeChangeable(directory);
+    if (c.entry(directory, name) != null) {
+      throw new Refusal(
+          ErrorCode.EXISTS, name + " already exists; choose another name or remove it first");
+    }
+    long inode =
+        new WriterCommands(c, names)
+            .makeUnnamed(new Command.Mknod(directory, name, MODE, uid, gid, policy));
+    names.add(directory, name, inode);
+    return inode;
+  }
+
+  /** Makes a new file show the present version of another. */
+  public Attr freezeInto(long inode, Attr source) {
     InodeRow file = Inodes.existing(c, inode);
     Attr attr = Attrs.content(file.attr(), source.size(), 0, c.nowNs());
     c.putAttr(file, attr);
@@ -134,15 +212,28 @@ public record Freezing(Changes c, DirectoryEntries names) {
     InodeRow file = Inodes.writableFile(c, m.inode());
     requireReplaceable(file, m);
     Attr source = Inodes.writableFile(c, m.source()).attr();
-    if (Origin.isFrozen(c, m.inode())) {
-      Origin old = Objects.requireNonNull(Origin.of(c, m.inode()));
-      new Origin(old.inode(), old.version(), m.expectedVersion() + 1).store(c, m.inode());
-      FileMap map = Objects.requireNonNull(c.fileMap(m.inode()));
-      c.fileMaps().put(m.inode(), map.withTotals(MapTotals.EMPTY));
-    }
+    endOrigin(file.attr());
     Origin content = originOf(source);
     return StepwiseEdit.replace(
         c, ContentChanges.of(m, file, source.size()), content.inode(), content.version());
+  }
+
+  /** Empties the file of a snapshot, within this entry if the budget allows. */
+  public void empty(long inode) {
+    InodeRow file = Inodes.existing(c, inode);
+    new WriteAdmission(c).requireUnleased(inode);
+    endOrigin(file.attr());
+    var _ = StepwiseEdit.replace(c, ContentChanges.emptying(file), inode, file.attr().version());
+  }
+
+  /** Lets the next version of a file have extents of its own. */
+  private void endOrigin(Attr file) {
+    if (Origin.isFrozen(c, file.inode())) {
+      Origin old = Objects.requireNonNull(Origin.of(c, file.inode()));
+      new Origin(old.inode(), old.version(), file.version() + 1).store(c, file.inode());
+      FileMap map = Objects.requireNonNull(c.fileMap(file.inode()));
+      c.fileMaps().put(file.inode(), map.withTotals(MapTotals.EMPTY));
+    }
   }
 
   private void requireReplaceable(InodeRow file, ReplaceSnapshot m) {

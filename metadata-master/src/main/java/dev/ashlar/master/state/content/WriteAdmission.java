@@ -3,6 +3,7 @@ package dev.ashlar.master.state.content;
 import dev.ashlar.master.state.bucket.Drafts;
 import dev.ashlar.master.state.bucket.VersionChain;
 import dev.ashlar.master.state.bucket.VersionedKey;
+import dev.ashlar.master.state.catalog.VolumeFileGuard;
 import dev.ashlar.master.state.file.LeaseTable;
 import dev.ashlar.master.state.lease.Journals;
 import dev.ashlar.master.state.protection.ProtectionGuard;
@@ -29,6 +30,11 @@ public record WriteAdmission(Changes c) {
   public void requireFree(long inode) {
     ProtectionGuard.requireUnlocked(c, inode);
     requireWritable(inode);
+    requireUnleased(inode);
+  }
+
+  /** Refuses while a file has a writer, or the last one's changes are not all applied. */
+  public void requireUnleased(long inode) {
     LeaseRow held = c.lease(inode);
     if (held != null) {
       throw new Refusal(
@@ -60,6 +66,7 @@ public record WriteAdmission(Changes c) {
           Inodes.path(c, inode) + ": is a snapshot of a volume and cannot be written: copy it");
     }
     new StoreGuard(c).requireWritable(inode);
+    new VolumeFileGuard(c).requireWritable(inode);
     admitWriter(inode);
   }
 

@@ -3,6 +3,7 @@ package dev.ashlar.master.state.protection;
 import dev.ashlar.master.state.bucket.BucketTable;
 import dev.ashlar.master.state.bucket.ObjectLocks;
 import dev.ashlar.master.state.bucket.VersionChain;
+import dev.ashlar.master.state.catalog.VolumeFileGuard;
 import dev.ashlar.master.state.lease.LockTable;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
@@ -235,6 +236,7 @@ public final class ProtectionGuard {
         }
       }
     }
+    new VolumeFileGuard(c).requireChangeable(parent, name);
   }
 
   /**
@@ -249,6 +251,7 @@ public final class ProtectionGuard {
     requireChangeable(c, parent, name);
     if (directory) {
       BucketTable.requireMovable(c, entry.inode());
+      new VolumeFileGuard(c).requireMovable(entry.inode());
     }
     if (Inodes.isVolumeDirectory(c, directory ? entry.inode() : parent)) {
       byte[] prefix =

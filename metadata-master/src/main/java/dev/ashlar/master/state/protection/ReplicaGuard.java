@@ -2,6 +2,7 @@ package dev.ashlar.master.state.protection;
 
 import dev.ashlar.master.state.attribute.Attributes;
 import dev.ashlar.master.state.bucket.BucketTable;
+import dev.ashlar.master.state.catalog.VolumeTable;
 import dev.ashlar.master.state.lease.LockTable;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
@@ -27,6 +28,7 @@ import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.VolumeRow;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -180,10 +182,19 @@ public record ReplicaGuard(Changes c) {
     }
     requireTreeChangeable(inode);
     Subject volume = new Subject(file.parent(), file.name());
-    if (isReadOnlyVolume(volume)
-        && !VolumeFiles.isCleaner(c.bytes(Inodes.xattrKey(inode, VolumeFiles.WRITER_ATTRIBUTE)))) {
+    if (isReadOnlyVolume(volume) && !isCleaned(inode)) {
       throw refusal(volume);
     }
+  }
+
+  private boolean isCleaned(long log) {
+    VolumeRow volume = new VolumeTable(c).ofFile(log);
+    if (volume == null) {
+      return VolumeFiles.isCleaner(c.bytes(Inodes.xattrKey(log, VolumeFiles.WRITER_ATTRIBUTE)));
+    }
+    Caller caller = c.caller();
+    return new VolumeTable(c).use(volume.id()).lease().cleaning()
+        && (caller == null || !caller.isRestricted());
   }
 
   private boolean isReadOnlyVolume(Subject volume) {

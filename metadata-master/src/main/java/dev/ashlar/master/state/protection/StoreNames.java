@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.protection;
 
+import dev.ashlar.master.state.catalog.StoreTable;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -12,6 +13,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.internal.volume.ReservedNames;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.StoreFileRow;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
@@ -48,7 +50,7 @@ public record StoreNames(Tables t) {
 
   /** Whether a file has a reserved name; also true if it has too many other names to tell. */
   public boolean mayBeStoreFile(long inode) {
-    return search(inode, _ -> true) != Answer.NO;
+    return new StoreTable(t).file(inode) != null || search(inode, _ -> true) != Answer.NO;
   }
 
   /** Whether a file is known to have a reserved name with this suffix. */
@@ -128,6 +130,10 @@ public record StoreNames(Tables t) {
     InodeRow file = t.level() < OldLevel.VOLUME_STORES ? null : t.inode(inode);
     if (file == null) {
       return false;
+    }
+    StoreFileRow row = new StoreTable(t).file(inode);
+    if (row != null && new StoreTable(t).mayBeLocked(row.store(), MAX_ROWS)) {
+      return true;
     }
     if (isReserved(file.parent(), file.name())
         && lockedSnapshot(file.parent(), file.name()) != null) {

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.snapshot;
 
+import dev.ashlar.master.state.catalog.VolumeTable;
 import dev.ashlar.master.state.lease.Journals;
 import dev.ashlar.master.state.protection.ProtectionGuard;
 import dev.ashlar.master.state.protection.ReplicaRoles;
@@ -26,6 +27,8 @@ import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.JobNote;
 import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.VolumeLabel;
+import dev.ashlar.protocol.message.VolumeRow;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.function.Predicate;
@@ -73,6 +76,14 @@ public record ProtectionCommands(Changes c) {
   /** Refuses a volume snapshot with a writer or a hard link, which could bypass the lock. */
   private void requireIdle(Target target) {
     long inode = Inodes.entry(c, target.directory(), target.name()).inode();
+    if (c.bytes(Inodes.xattrKey(inode, VolumeLabel.ATTRIBUTE)) != null
+        && new VolumeTable(c).file(inode) == null) {
+      throw new Refusal(
+          ErrorCode.CONFLICT,
+          "Snapshot "
+              + target.name()
+              + " came with a copy of its directory, and nothing would guard its data yet: lock a snapshot of that directory");
+    }
     if (c.lease(inode) != null
         || (c.isBeingEdited(inode) && !c.isBeingReplaced(inode))
         || Journals.openOf(c, inode) != null
@@ -174,6 +185,9 @@ public record ProtectionCommands(Changes c) {
       throw new Refusal(
           ErrorCode.INVALID, target.name() + " is no snapshot, and cannot be locked or held");
     }
+    if (target.isOfVolume()) {
+      requireLiveVolume(target);
+    }
     ProtectionRow row = ProtectionRow.of(c, target);
     if (target.isOfVolume() && row.equals(ProtectionRow.NONE)) {
       // Volume snapshots are unlimited, so protected ones get the limits of directories.
@@ -188,6 +202,15 @@ public record ProtectionCommands(Changes c) {
           "The volumes have ");
     }
     return row;
+  }
+
+  /** The protection is kept under the snapshot's name, which must therefore stay. */
+  private void requireLiveVolume(Target target) {
+    VolumeTable volumes = new VolumeTable(c);
+    VolumeRow volume = volumes.ofFile(Inodes.entry(c, target.directory(), target.name()).inode());
+    if (volume != null) {
+      volumes.requireSettled(volumes.require(volume.id(), volume.log(), VolumeRow.State.LIVE));
+    }
   }
 
   private void requireRoom(byte[] prefix, int limit, String subject) {

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.snapshot;
 
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -11,6 +12,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.internal.names.Retention;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
@@ -184,6 +186,34 @@ public final class Schedules {
               + ": choose a longer interval, a shorter lock, or fewer snapshots to keep");
     }
     return retention;
+  }
+
+  /** Removes the schedule of a volume, and returns its row; empty if it has none. */
+  public static byte[] take(Changes c, long directory, String volume) {
+    byte[] key = Table.SCHEDULES.key(directory, volume);
+    Row row = c.get(Row.class, key);
+    c.delete(key);
+    return row != null && row.appliesTo(c, directory, volume)
+        ? RecordCodec.encode(row)
+        : new byte[0];
+  }
+
+  /** Gives a volume a schedule that was taken, or ends the one that an earlier volume has left. */
+  public static void restore(Changes c, long directory, String volume, byte[] taken) {
+    byte[] key = Table.SCHEDULES.key(directory, volume);
+    c.delete(key);
+    if (taken.length > 0) {
+      requireRoom(c);
+      Row row = Encoding.decode(Row.class, taken);
+      new Row(
+              row.everyMs,
+              row.keep,
+              row.retain,
+              row.lockMs,
+              inodeOf(c, directory, volume),
+              row.limited)
+          .store(c, key);
+    }
   }
 
   /**

@@ -1,5 +1,7 @@
 package dev.ashlar.master.state.snapshot;
 
+import dev.ashlar.master.state.catalog.StoreTable;
+import dev.ashlar.master.state.catalog.VolumeTable;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.protection.StoreNames;
 import dev.ashlar.master.state.quota.QuotaTable;
@@ -16,13 +18,17 @@ import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.volume.ReservedNames;
+import dev.ashlar.protocol.message.StoreFileRow;
+import dev.ashlar.protocol.message.VolumeRow;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -79,6 +85,16 @@ public final class SnapshotSpace {
     if (!files.isEmpty() && new StoreNames(t).isReserved(directory, store)) {
       byte[] entries = Table.ENTRIES.key(directory, store);
       t.rows(EntryRow.class, entries, entries, MAX_READS).forEach(e -> files.add(e.inode()));
+    }
+    VolumeRow volume = new VolumeTable(t).ofEntry(name.substring(0, name.indexOf('@')));
+    if (!files.isEmpty() && volume != null) {
+      StoreTable stores = new StoreTable(t);
+      stores.filesOf(volume.id()).forEach(file -> files.add(file.inode()));
+      IntStream.of(volume.content().lanes())
+          .mapToObj(
+              lane -> stores.file(volume.content().newest().store(), StoreFileRow.Kind.LANE, lane))
+          .filter(Objects::nonNull)
+          .forEach(file -> files.add(file.inode()));
     }
     Set<List<Long>> seen = new HashSet<>();
     long bytes = 0;

@@ -147,4 +147,12 @@ public sealed interface Continuation {
       List<CommitFiles.File> files,
       ExtentReply.FilesCommitted done)
       implements Continuation {}
+
+  /**
+   * Gives the files of a volume's snapshots its present name, or deletes them with the volume.
+   *
+   * @param after the last snapshot that is done
+   */
+  @Tag(8000)
+  record MoveSnapshots(long volume, long after) implements Continuation {}
 }

@@ -242,6 +242,38 @@ public final class Keys {
     ORIGINS(191),
     /** (inode, version, frozen file): the index of ORIGINS by the file that has the extents. */
     KEPT_VERSIONS(192),
+    /** The directory of the volumes, and how many of its files have rows. */
+    VOLUME_HEAD(220),
+    /** (id) of volumes. */
+    VOLUMES(221),
+    /** (id) of volumes, to their writer and lease. */
+    VOLUME_USES(222),
+    /** (inode) of the files of volumes, snapshots and stores, to what they belong to. */
+    VOLUME_FILES(223),
+    /** (volume, id) of the snapshots of volumes. */
+    VOLUME_SNAPSHOTS(224),
+    /** (volume, id) of those snapshots that are to be absorbed, or that expire. */
+    VOLUME_AGENDA(225),
+    /** (id) of the volumes that are removed and kept. */
+    REMOVED_VOLUMES(226),
+    /** (id) of stores. */
+    STORES(227),
+    /** (store, kind, number) of the files of stores. */
+    STORE_FILES(228),
+    /** (volume, inode) of the lanes and frozen logs with a volume's writes. */
+    OWNED_FILES(229),
+    /** (store, epoch, volume or snapshot) of the bases of logs. */
+    STORE_EPOCHS(230),
+    /** (store, volume, that volume or a snapshot of it) of the logs that use a store. */
+    STORE_MEMBERS(231),
+    /** (volume, inode of a lane, segment), to the blocks that the volume may read there. */
+    LANE_GRANTS(232),
+    /** (volume, store) of the volumes that have asked for grants, to whether they have all. */
+    GRANT_STATES(235),
+    /** (subject, id) of attachments. */
+    ATTACHMENTS(233),
+    /** (volume), to its fenced clients. */
+    VOLUME_FENCES(234),
     /** (inode) of deleted files that still have chunks. */
     ORPHANS(25);
 

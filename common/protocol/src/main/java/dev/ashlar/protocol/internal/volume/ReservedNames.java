@@ -32,6 +32,11 @@ public final class ReservedNames {
         && (suffixOf(name).startsWith("data-") || suffixOf(name).startsWith("index-"));
   }
 
+  /** Whether a name is that of a lane. */
+  public static boolean isLane(String name) {
+    return matches(name) && suffixOf(name).startsWith("data-");
+  }
+
   /** The ID of the store, if a reserved name is that of a lane or an index. */
   public static Optional<String> storeOf(String reserved) {
     Matcher suffix = CONTENT.matcher(suffixOf(reserved));

@@ -1,11 +1,18 @@
 package dev.ashlar.protocol.internal.volume;
 
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
+import dev.ashlar.protocol.message.StoreFileRow;
+import dev.ashlar.protocol.message.VolumeRow;
 import java.nio.charset.StandardCharsets;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** The names of the files that make up a volume, and that its credentials therefore cover. */
 public final class VolumeFiles {
   public static final String DIRECTORY = "/.volumes";
+
+  /** Begins the names of the files of all stores. */
+  public static final String STORE_PREFIX = ".store-";
 
   /** Begins the name of a log that is still being created or rolled back. */
   public static final String TEMPORARY_PREFIX = ".unfinished-";
@@ -26,6 +33,22 @@ public final class VolumeFiles {
   public static final String CLIENTS_ATTRIBUTE_PREFIX = "system.volume.clients.";
 
   private VolumeFiles() {}
+
+  /** The name of a volume's log. Those of its snapshots add {@code @} and their names. */
+  public static String nameOf(VolumeRow volume) {
+    if (volume.state() == VolumeRow.State.LIVE) {
+      return volume.name();
+    }
+    return volume.transfer() == null
+        ? ".volume-" + volume.id()
+        : volume.name() + "@" + ReceiveMarker.NAME;
+  }
+
+  /** The name of a file of a store. */
+  public static String nameOf(long store, StoreFileRow.Kind kind, long number) {
+    return "%s%x-%s-%x"
+        .formatted(STORE_PREFIX, store, kind.name().toLowerCase(Locale.ROOT), number);
+  }
 
   /** Whether a value of {@link #WRITER_ATTRIBUTE} names the {@link #CLEANER_PROCESS}. */
   public static boolean isCleaner(byte @Nullable [] writer) {
@@ -75,5 +98,13 @@ public final class VolumeFiles {
     return name.equals(volume)
         || name.startsWith(volume + "@")
         || name.startsWith(temporaryPrefix(volume));
+  }
+
+  /**
+   * Whether an entry of {@link #DIRECTORY} is neither a volume that users can name, nor a snapshot
+   * of one.
+   */
+  public static boolean isInternal(String name) {
+    return name.startsWith(".") || isReserved(name) || name.endsWith("@" + ReceiveMarker.NAME);
   }
 }

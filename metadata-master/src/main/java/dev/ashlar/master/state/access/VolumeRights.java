@@ -1,0 +1,204 @@
+package dev.ashlar.master.state.access;
+
+import dev.ashlar.master.state.catalog.StoreTable;
+import dev.ashlar.master.state.catalog.VolumeTable;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.StoreFileRow;
+import dev.ashlar.protocol.message.VolumeCommand;
+import dev.ashlar.protocol.message.VolumeRow;
+import java.util.Objects;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** What a restricted caller may do with volumes, as their rows decide it. */
+public record VolumeRights(Tables t, Caller caller, Permissions permissions) {
+  /** Bounds the search for the caller's volumes among the members of a store. */
+  private static final int MAX_MEMBERS = 8_192;
+
+  public VolumeRights(Tables t, Caller caller) {
+    this(t, caller, new Permissions(t, caller));
+  }
+
+  private VolumeTable volumes() {
+    return new VolumeTable(t);
+  }
+
+  public boolean mayRead(VolumeRow volume) {
+    return allows(volume, Mode.READ);
+  }
+
+  private boolean allows(VolumeRow volume, int wanted) {
+    return isWithinLimit(volume) || permissions.allowsByPath(volume.log(), wanted);
+  }
+
+  /** The name of a removed volume may have got another owner. */
+  private boolean isWithinLimit(VolumeRow volume) {
+    VolumeRow.Removal removal = volume.removal();
+    return removal == null
+        ? covers(volume.name())
+        : removal.remover().equals(caller.name())
+            && removal.limit().equals(caller.volume())
+            && removal.revokedUntilMs() == RevocationTable.revokedUntilMs(t, caller.name());
+  }
+
+  private boolean covers(String name) {
+    return !caller.volume().isEmpty() && VolumeFiles.isCovered(name, caller.volume());
+  }
+
+  /** What the row of a volume records when the caller removes it. */
+  public VolumeRow.Removal removal(long timeMs, byte[] schedule) {
+    return new VolumeRow.Removal(
+        timeMs,
+        caller.volume().isEmpty() ? "" : caller.name(),
+        caller.volume(),
+        RevocationTable.revokedUntilMs(t, caller.name()),
+        schedule);
+  }
+
+  /** Passes for a volume that is gone, so that its command fails with a better reason. */
+  public void requireWrite(long volume) {
+    VolumeRow row = volumes().find(volume);
+    if (row != null && !allows(row, Mode.WRITE)) {
+      permissions.require(row.log(), Mode.WRITE);
+    }
+  }
+
+  /** Like {@link #requireWrite}, for a command that removes or replaces the volume's file. */
+  public void requireOwner(long volume) {
+    VolumeRow row = volumes().find(volume);
+    if (row != null && !isWithinLimit(row)) {
+      permissions.require(volumes().directory(), Mode.WRITE | Mode.SEARCH);
+      permissions.requireOwner(Inodes.existing(t, row.log()), "remove, rename or replace it");
+    }
+  }
+
+  /** Requires the right to read a volume, a snapshot, or a log in the snapshot of a directory. */
+  public void requireRead(long subject) {
+    VolumeRow row = volumes().find(subject);
+    long log = row == null ? subject : row.log();
+    if (t.inode(log) != null || SnapshotIds.isFrozen(log)) {
+      permissions.require(log, Mode.READ);
+    }
+  }
+
+  /** Requires the right to give a volume this name. */
+  public void requireName(String name) {
+    if (!covers(name)) {
+      long directory = volumes().directory();
+      var _ = permissions.requireLookup(permissions.directory(directory), name);
+      permissions.require(directory, Mode.WRITE | Mode.SEARCH);
+    }
+  }
+
+  /** Whether the rows open a file that neither its name nor its mode does. */
+  boolean opens(long id, int wanted) {
+    long inode = SnapshotIds.inode(id);
+    StoreFileRow file = new StoreTable(t).file(inode);
+    if (file == null) {
+      VolumeRow volume = SnapshotIds.isFrozen(id) ? null : volumes().ofFile(inode);
+      return volume != null && isWithinLimit(volume);
+    }
+    if ((wanted & ~Mode.READ) != 0) {
+      return false;
+    }
+    return hasOwnWrites(file)
+        || ((wanted == Permissions.STAT || file.kind() == StoreFileRow.Kind.INDEX)
+            && membersOf(file.store()).findAny().isPresent());
+  }
+
+  /** A later volume can have the name of a deleted one, but is then within the same prefix. */
+  private boolean hasOwnWrites(StoreFileRow file) {
+    VolumeRow writer = volumes().find(file.volume());
+    boolean prefix = !VolumeFiles.prefixOf(caller.volume()).equals(caller.volume());
+    return (writer != null && mayRead(writer))
+        || (prefix && covers(writer == null ? file.volumeName() : writer.name()));
+  }
+
+  /** The volumes of a store that the caller may read. */
+  public Stream<VolumeRow> membersOf(long store) {
+    StoreTable stores = new StoreTable(t);
+    VolumeRow named = volumes().ofEntry(caller.volume());
+    if (named != null && stores.isMember(store, named.id()) && caller.path().isEmpty()) {
+      return Stream.of(named);
+    }
+    return LongStream.of(stores.members(store, MAX_MEMBERS))
+        .mapToObj(volumes()::find)
+        .filter(Objects::nonNull)
+        .filter(this::mayRead);
+  }
+
+  /**
+   * The lane with an inode, which may be in a snapshot, if the caller may read only its grants
+   * there.
+   */
+  public @Nullable StoreFileRow foreignLane(long id) {
+    StoreFileRow file = new StoreTable(t).file(SnapshotIds.inode(id));
+    return file != null
+            && file.kind() == StoreFileRow.Kind.LANE
+            && !permissions.mayRead(id)
+            && permissions.allows(id, Permissions.STAT)
+        ? file
+        : null;
+  }
+
+  /** Checks a command, and returns it with the owner that the caller may give a new volume. */
+  public Command permit(VolumeCommand command) {
+    switch (command) {
+      case VolumeCommand.CreateVolume m -> {
+        return new VolumeCommand.CreateVolume(permit(m.spec()), m.bytes());
+      }
+      case VolumeCommand.CloneVolume m -> {
+        requireRead(m.snapshot());
+        return new VolumeCommand.CloneVolume(permit(m.spec()), m.snapshot());
+      }
+      case VolumeCommand.CreateDraft m -> {
+        ExtentRequest.Pin source = m.source();
+        if (source != null) {
+          requireRead(source.inode());
+        }
+        VolumeRow earlier = volumes().ofEntry(m.spec().name() + "@" + ReceiveMarker.NAME);
+        if (earlier != null && m.transfer() != null) {
+          requireOwner(earlier.id());
+        }
+        return new VolumeCommand.CreateDraft(permit(m.spec()), source, m.transfer());
+      }
+      case VolumeCommand.PublishDraft m -> {
+        requireOwner(m.draft());
+        VolumeRow replaced = volumes().ofFile(m.log());
+        if (replaced != null) {
+          requireOwner(replaced.id());
+        }
+      }
+      case VolumeCommand.RenameVolume m -> {
+        requireOwner(m.volume());
+        requireName(m.name());
+      }
+      case VolumeCommand.RemoveVolume m -> {
+        permissions.allowOnly(m.disposal() != VolumeCommand.Disposal.DELETE_COPY, m);
+        requireOwner(m.volume());
+      }
+      case VolumeCommand.RollBackVolume m -> requireOwner(m.volume());
+      case VolumeCommand.SaveTransfer m -> requireWrite(m.draft());
+      case VolumeCommand.ConfigureVolume m -> requireWrite(m.volume());
+      case VolumeCommand.NoteSharing m -> requireWrite(m.volume());
+      case VolumeCommand.AddCopiedFile m -> throw permissions.closed(m);
+    }
+    return command;
+  }
+
+  private VolumeCommand.Spec permit(VolumeCommand.Spec spec) {
+    requireName(spec.name());
+    return caller.uid() == 0
+        ? spec
+        : new VolumeCommand.Spec(
+            spec.name(), spec.policy(), spec.manager(), spec.origin(), caller.uid(), caller.gid());
+  }
+}

@@ -1,0 +1,39 @@
+package dev.ashlar.volume.lease;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.AttachmentRow;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The use of a volume or a snapshot by one client, as the cluster knows it. Thread-safe. */
+public interface Attachment extends LeaseSource {
+  /**
+   * What the cluster says about an attachment.
+   *
+   * @param ended why it can no longer be served; null while it can
+   * @param wanted whether another attachment waits for its turn to write
+   * @param leaseEpoch that of the latest lease of the log
+   */
+  record Standing(@Nullable String ended, boolean wanted, long leaseEpoch, long requestedBytes) {
+    public static Standing endedBy(String cause) {
+      return new Standing(cause, false, 0, 0);
+    }
+  }
+
+  /**
+   * Stores the connections if they have changed, and restores a presence that has expired.
+   * Otherwise it sends nothing.
+   */
+  void publish(List<AttachmentRow.Connection> connections) throws AshlarException;
+
+  /** Asks the masters. For an attachment that may write. */
+  Standing standing() throws AshlarException;
+
+  /** Counts the requests to end a mapping if nothing uses its device. */
+  long recalls() throws AshlarException;
+
+  /**
+   * @param leaves whether the client has ended its writing in an orderly way
+   */
+  void close(boolean leaves);
+}

@@ -1,0 +1,201 @@
+package dev.ashlar.volume.lifecycle;
+
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.internal.concurrent.Retry;
+import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.names.ReceiveMarker;
+import dev.ashlar.protocol.message.AttachmentCommand;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommandChannel;
+import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.VolumeCommand;
+import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.volume.attachment.Leases;
+import dev.ashlar.volume.attachment.SharedLog;
+import dev.ashlar.volume.catalog.AbsorptionWait;
+import dev.ashlar.volume.catalog.Catalog;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lease.Draft;
+import dev.ashlar.volume.lease.RowDraft;
+import dev.ashlar.volume.previous.FileDraft;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes the drafts that commands fill. Thread-safe.
+ *
+ * @param manager is assigned the new volumes; may be empty
+ */
+public record Drafts(Leases leases, String manager) {
+  private static final int ATTEMPTS = 3;
+
+  /** Discards a draft unless it has been published. */
+  public record Scope(Draft draft) implements AutoCloseable {
+    @Override
+    public void close() throws AshlarException {
+      draft.discard();
+    }
+  }
+
+  private Catalog catalog() {
+    return leases.catalog();
+  }
+
+  /**
+   * @param policy empty for that of the source, or else for the default
+   */
+  public VolumeCommand.Spec spec(VolumeRef name, String policy) throws AshlarException {
+    var _ = catalog().directory();
+    CommandChannel channel = catalog().fs.internal().commandChannel();
+    return new VolumeCommand.Spec(
+        name.volume(), policy, manager, null, channel.uid(), channel.gid());
+  }
+
+  /**
+   * A draft with an empty log, which the caller formats.
+   *
+   * @param receives whether it takes the place of the volume's unfinished transfer
+   */
+  public Draft blank(VolumeCommand.Spec spec, boolean receives) throws AshlarException {
+    return catalog().hasRows()
+        ? create(spec, null, receives)
+        : FileDraft.create(leases.holder(), spec, 0, receives);
+  }
+
+  private RowDraft create(VolumeCommand.Spec spec, @Nullable Attr source, boolean receives)
+      throws AshlarException {
+    return new RowDraft(
+        leases.holder(),
+        catalog()
+            .change(
+                new VolumeCommand.CreateDraft(
+                    spec,
+                    source == null ? null : new ExtentRequest.Pin(source.inode(), source.version()),
+                    receives ? VolumeRow.Transfer.NONE : null)));
+  }
+
+  /**
+   * A draft that shares the log of a volume or a snapshot, which includes its overwritten blocks
+   * unless it has been absorbed.
+   *
+   * @param log the one that the source had when the command began
+   */
+  public Draft copy(VolumeRef source, long log, VolumeCommand.Spec spec, boolean receives)
+      throws AshlarException {
+    // The job may absorb the source meanwhile.
+    return Retry.times(
+        ATTEMPTS,
+        e -> e.code() == ErrorCode.VERSION_GONE,
+        () -> {
+          Attr file = catalog().requireSame(source, log);
+          return catalog().hasRows()
+              ? copyWithRow(source, file, spec, receives)
+              : copyFile(source, file, spec, receives);
+        });
+  }
+
+  private Draft copyWithRow(VolumeRef source, Attr file, VolumeCommand.Spec spec, boolean receives)
+      throws AshlarException {
+    boolean frozen = SnapshotIds.isFrozen(file.inode());
+    if (!frozen) {
+      var _ = catalog().requireRow(source, file.inode());
+    }
+    RowDraft draft =
+        create(
+            frozen && spec.policy().isEmpty()
+                ? new VolumeCommand.Spec(
+                    spec.name(),
+                    file.policy(),
+                    spec.manager(),
+                    spec.origin(),
+                    spec.uid(),
+                    spec.gid())
+                : spec,
+            frozen ? null : file,
+            receives);
+    try {
+      if (frozen) {
+        new FrozenVolume(catalog(), source, file).copyTo(draft);
+      } else if (file.size() > 0) {
+        FileHandle target = draft.acquire(AttachmentCommand.Purpose.WRITE).handle();
+        try {
+          catalog().fs.internal().share(file, target);
+        } finally {
+          catalog().fs.abort(target);
+        }
+      }
+      new SharedLog(catalog(), draft.log()).noteCloned(file.size());
+      return draft;
+    } catch (AshlarException | RuntimeException e) {
+      draft.discard();
+      throw e;
+    }
+  }
+
+  private Draft copyFile(VolumeRef source, Attr file, VolumeCommand.Spec spec, boolean receives)
+      throws AshlarException {
+    if (!source.volume().equals(spec.name()) || SnapshotIds.isFrozen(file.inode())) {
+      throw Catalog.needsUpgrade("A copy of another volume, or from the snapshot of a directory,");
+    }
+    Draft draft = FileDraft.create(leases.holder(), spec, file.inode(), receives);
+    // The store keeps a base only while some file has it.
+    if (catalog().requireSame(source, file.inode()).version() != file.version()) {
+      draft.discard();
+      throw new AshlarException(
+          ErrorCode.VERSION_GONE, source.title() + " keeps changing while it is copied; try again");
+    }
+    return draft;
+  }
+
+  /** The draft of a volume's unfinished transfer, and how far that has come. */
+  public record Unfinished(Draft draft, VolumeRow.Transfer position) {}
+
+  public Optional<Unfinished> unfinished(VolumeRef name) throws AshlarException {
+    Attr marker = catalog().find(new VolumeRef(name.volume(), ReceiveMarker.NAME)).orElse(null);
+    if (marker == null) {
+      return Optional.empty();
+    }
+    if (!catalog().hasRows()) {
+      return Optional.of(
+          new Unfinished(
+              FileDraft.resume(leases.holder(), name, marker.inode()),
+              FileDraft.position(catalog().fs, marker.inode())));
+    }
+    return catalog()
+        .row(marker.inode())
+        .map(VolumeReply.Volume::row)
+        .flatMap(row ->
+            Optional.ofNullable(row.transfer())
+                .map(position -> new Unfinished(new RowDraft(leases.holder(), row), position)));
+  }
+
+  /**
+   * Waits until another volume can get a snapshot without the overwritten blocks in its log, and
+   * returns whether that is so. Fails instead of returning false if credentials could read those
+   * blocks.
+   */
+  public boolean awaitShareable(VolumeRef snapshot, long log) throws AshlarException {
+    AbsorptionWait wait = new AbsorptionWait(catalog(), log);
+    Calls.Call<Boolean, AshlarException> absorbed =
+        () -> catalog().requireSame(snapshot, log).size() == 0;
+    if (catalog().fs.credentials() == null) {
+      return wait.briefly(absorbed);
+    }
+    if (!wait.patiently(absorbed)) {
+      throw new AshlarException(
+          ErrorCode.TIMEOUT,
+          snapshot.title()
+              + " has yet to be processed by the job "
+              + Catalog.JOB
+              + "; try again, or see 'ashlar health'. If it is damaged, copy it with 'ashlar volume export' and 'ashlar volume import'",
+          ErrorReason.NOT_ABSORBED,
+          "");
+    }
+    return true;
+  }
+}
