@@ -8,10 +8,13 @@ import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.StoreFileRow;
+import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.MapComparison;
@@ -19,6 +22,7 @@ import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.VolumeDirectory;
 import dev.ashlar.volume.inspection.VolumeDiff;
 import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -105,10 +109,36 @@ abstract class StoreFixture extends VolumeClusterFixture {
 
   static boolean isAbsorbed(List<MasterReply.Entry> entries) {
     return entries.stream()
-        .filter(entry -> !entry.name().startsWith(KeptVolumeNames.PREFIX))
         .noneMatch(entry ->
-            entry.name().contains("@.log-")
-                || (entry.name().matches("[^@]*@[^.].*") && !LogHead.isStub(entry.attr().size())));
+            entry.name().matches("\\.store-.*-log-.*")
+                || (entry.name().matches("[^.@][^@]*@[^.].*") && entry.attr().size() > 0));
+  }
+
+  Catalog catalog() {
+    return volumes.attacher().catalog();
+  }
+
+  /** The row of a volume, or of the volume of a snapshot. */
+  VolumeReply.Volume row(String volume) throws AshlarException {
+    return catalog().row(volumes.identity(name(volume))).orElseThrow();
+  }
+
+  /** The files of a kind in the store of a volume. */
+  List<VolumeReply.StoreFile> storeFiles(String volume, StoreFileRow.Kind kind)
+      throws AshlarException {
+    return catalog().store(row(volume).row().content().newest().store()).files().stream()
+        .filter(file -> file.row().kind() == kind)
+        .toList();
+  }
+
+  static String pathOf(VolumeReply.StoreFile file) {
+    return "/.volumes/"
+        + VolumeFiles.nameOf(file.row().store(), file.row().kind(), file.row().number());
+  }
+
+  /** The base that the last footer of a log names. */
+  LogBase baseOf(String log) throws AshlarException {
+    return LogHead.read(catalog().access(name(log), volumes.identity(name(log)))).base();
   }
 
   boolean isStub(String snapshot) throws AshlarException {

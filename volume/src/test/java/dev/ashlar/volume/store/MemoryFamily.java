@@ -17,6 +17,8 @@ import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.RangeSet;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
