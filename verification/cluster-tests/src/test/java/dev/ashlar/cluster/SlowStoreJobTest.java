@@ -9,10 +9,9 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.protocol.message.CommittedRequest;
-import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.StoreCommand;
+import dev.ashlar.protocol.message.VolumeRequest;
 import dev.ashlar.volume.attachment.AttachedVolume;
-import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -52,7 +51,7 @@ class SlowStoreJobTest extends StoreFixture {
   /** Makes each log take the job longer than its turn. */
   private void slowJob() {
     job.intercept((request, forward) -> {
-      if (request instanceof ExtentCommand.Freeze) {
+      if (request instanceof StoreCommand.FreezeLog) {
         skip(Duration.ofSeconds(2));
       }
       return forward.get();
@@ -66,8 +65,8 @@ class SlowStoreJobTest extends StoreFixture {
     long log = volumes.identity(name("late"));
     AtomicReference<int[]> late = new AtomicReference<>();
     job.intercept((request, forward) -> {
-      if (request instanceof ExtentCommand.Freeze freeze
-          && freeze.files().getFirst().source() == log
+      if (request instanceof StoreCommand.FreezeLog freeze
+          && freeze.log() == log
           && late.get() == null) {
         run(() -> {
           overwrite("late", tags, 0, 100, 2);
@@ -88,7 +87,6 @@ class SlowStoreJobTest extends StoreFixture {
   void spaceIsFreedWhileSnapshotsKeepWaiting() throws IOException {
     int[] tags = createFilled("hasty", BLOCKS);
     slowJob();
-    long log = volumes.identity(name("hasty"));
     AtomicInteger taken = new AtomicInteger();
     try (AttachedVolume volume = volumes.attach(name("hasty"), MEMORY)) {
       roundsUntil(
@@ -103,7 +101,7 @@ class SlowStoreJobTest extends StoreFixture {
               volumes.remove(name("hasty@a" + (number - 3)));
               volumes.remove(name("hasty@b" + (number - 3)));
             }
-            return LogHead.read(fs, RealWorld.INSTANCE, log).base().hasData();
+            return baseOf("hasty").hasData();
           });
     }
     verify("hasty", tags);
@@ -124,7 +122,7 @@ class SlowStoreJobTest extends StoreFixture {
     InterceptedClient reader = own(new InterceptedClient(ClientConfig.of(cluster.address())));
     AtomicBoolean openedLater = new AtomicBoolean();
     reader.intercept((request, forward) -> {
-      if (openedLater.get() && request instanceof CommittedRequest.CommittedReadDir) {
+      if (openedLater.get() && request instanceof VolumeRequest.FindStoreFiles) {
         openedLater.set(false);
         run(this::absorbAll);
       }

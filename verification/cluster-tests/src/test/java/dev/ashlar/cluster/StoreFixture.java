@@ -13,6 +13,7 @@ import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
@@ -36,6 +37,7 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 
@@ -103,15 +105,29 @@ abstract class StoreFixture extends VolumeClusterFixture {
         "all logs to be absorbed",
         () -> {
           assertEquals(Map.of(), job.failures());
-          return isAbsorbed(entries());
+          return isAbsorbed(catalog());
         });
   }
 
-  static boolean isAbsorbed(List<MasterReply.Entry> entries) {
-    return entries.stream()
-        .noneMatch(entry ->
-            entry.name().matches("\\.store-.*-log-.*")
-                || (entry.name().matches("[^.@][^@]*@[^.].*") && entry.attr().size() > 0));
+  /** A removed volume keeps the copy that it will be compared with if it is brought back. */
+  static boolean isAbsorbed(Catalog catalog) throws AshlarException {
+    List<VolumeReply.Volume> live =
+        catalog.rows().volumes().stream()
+            .filter(volume -> volume.row().state() == VolumeRow.State.LIVE)
+            .toList();
+    Set<Long> removed =
+        catalog.rows().volumes().stream()
+            .filter(volume -> volume.row().state() == VolumeRow.State.REMOVED)
+            .map(volume -> volume.row().id())
+            .collect(Collectors.toSet());
+    return live.stream()
+            .flatMap(volume -> volume.snapshots().stream())
+            .allMatch(snapshot -> snapshot.file().size() == 0)
+        && catalog.stores().stream()
+            .flatMap(store -> store.files().stream())
+            .map(VolumeReply.StoreFile::row)
+            .noneMatch(
+                file -> file.kind() == StoreFileRow.Kind.LOG && !removed.contains(file.volume()));
   }
 
   Catalog catalog() {
@@ -129,6 +145,12 @@ abstract class StoreFixture extends VolumeClusterFixture {
     return catalog().store(row(volume).row().content().newest().store()).files().stream()
         .filter(file -> file.row().kind() == kind)
         .toList();
+  }
+
+  /** The data in the lanes of the store of a volume. */
+  long laneBytes(String volume) throws AshlarException {
+    return allocatedBytes(
+        ".store-%x-lane-".formatted(row(volume).row().content().newest().store()));
   }
 
   static String pathOf(VolumeReply.StoreFile file) {

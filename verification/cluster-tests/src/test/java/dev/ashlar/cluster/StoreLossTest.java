@@ -13,11 +13,13 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.StoreCommand;
+import dev.ashlar.protocol.message.StoreFileRow;
+import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.protocol.message.VolumeUse;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.engine.LenientReader;
 import dev.ashlar.volume.engine.Salvage;
-import dev.ashlar.volume.files.BaseNotice;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import dev.ashlar.volume.log.RangeSet.Range;
 import java.io.IOException;
@@ -77,7 +79,7 @@ class StoreLossTest extends StoreFixture {
     int[] clone = snapshot("v@after", tags);
     volumes.cloneSnapshot(name("v@after"), name("c"));
     overwrite("c", clone, 256, 44, 4);
-    Attr lane = files("v@.data-").getFirst();
+    Attr lane = files(StoreFileRow.Kind.LANE).getFirst();
     loss().destroy(lane, offsetOf(lane, 2, 256));
 
     String report = cluster.run("fsck").out();
@@ -85,7 +87,7 @@ class StoreLossTest extends StoreFixture {
         List.of(lostLine("c", 300, 512), lostLine("v", 256, 512), lostLine("v@after", 256, 512)),
         report.lines().filter(line -> line.endsWith(" are lost")).toList(),
         report);
-    assertFalse(report.contains("volume v@before") || report.contains("volume v@."), report);
+    assertFalse(report.contains("volume v@before") || report.contains("volume .store"), report);
     InProcessCluster.await(
         "health to protect the store's files",
         () -> fs.admin().health().toString().contains("Run 'ashlar volume salvage' for a volume"));
@@ -109,7 +111,7 @@ class StoreLossTest extends StoreFixture {
   @Test
   void lostPartOfOneIndexCopyIsHarmlessAndRepaired() throws Exception {
     int[] tags = snapshot("v@s", createFilled("v", BLOCKS));
-    Attr index = files("v@.index-").getFirst();
+    Attr index = files(StoreFileRow.Kind.INDEX).getFirst();
     loss().destroy(index, index.size() - 1);
 
     String report = cluster.run("fsck").out();
@@ -120,33 +122,13 @@ class StoreLossTest extends StoreFixture {
   }
 
   @Test
-  void lostLogOfAnAbsorbedSnapshotIsWrittenAgain() throws Exception {
-    int[] tags = snapshot("v@s", createFilled("v", BLOCKS));
-    volumes.cloneSnapshot(name("v@s"), name("early")); // shares the chunk
-    loss().destroy(file("v@s"), 0);
-    volumes.cloneSnapshot(name("v@s"), name("late"));
-
-    assertEquals(List.of(), export("v@s", tags));
-    for (String clone : List.of("early", "late")) {
-      Salvage.Report report = salvage(clone);
-      assertEquals(List.of(), report.lost());
-      assertTrue(report.damage() != null && report.damage().droppedBytes() == 0);
-    }
-    restartJob();
-    awaitNoLoss();
-    for (String name : List.of("v@s", "early", "late")) {
-      verify(name, tags);
-    }
-  }
-
-  @Test
   @Tag("slow")
   void readableBlocksOfALostChunkAreKept() throws Exception {
     int[] tags = new int[BLOCKS];
     volumes.create(name("v"), (long) BLOCKS * BLOCK, "rs-2-1");
     overwrite("v", tags, 0, BLOCKS, 1);
     var _ = snapshot("v@s", tags);
-    Attr lane = files("v@.data-").getFirst();
+    Attr lane = files(StoreFileRow.Kind.LANE).getFirst();
     loss().destroy(lane, offsetOf(lane, 1, 0), 1);
 
     assertTrue(cluster.run("fsck").out().contains("volume v@s: volume bytes 0 to "));
@@ -226,25 +208,24 @@ class StoreLossTest extends StoreFixture {
     var _ = snapshot("v@a", tags);
     overwrite("v", tags, 0, 1, 2); // writes the first leaf and the root again
     var _ = snapshot("v@b", tags);
-    for (Attr copy : files("v@.index-")) {
+    for (Attr copy : files(StoreFileRow.Kind.INDEX)) {
       loss().destroy(copy, 0);
     }
-    long stored = allocatedBytes("v@.data-");
+    long stored = laneBytes("v");
 
     roundsUntil("the job to report the loss", () -> !jobFailures().isEmpty());
     rounds(10);
     assertEquals(
         List.of(ErrorCode.DATA_LOST),
         jobFailures().values().stream().map(e -> ((AshlarException) e).code()).toList());
-    assertEquals(stored, allocatedBytes("v@.data-"));
+    assertEquals(stored, laneBytes("v"));
     assertEquals(2, loss().lostChunks());
 
     // Writers must not be slowed for a sweep that cannot end.
-    long log = file("v").inode();
-    BaseNotice.read(fs, log).orElseThrow().with(BaseNotice.Pressure.OVERLOADED).write(fs, log);
+    catalog().run(new StoreCommand.SetPressure(row("v").row().id(), VolumeUse.Pressure.OVERLOADED));
     restartJob();
     roundsUntil("the next job to report the loss", () -> !jobFailures().isEmpty());
-    assertEquals(BaseNotice.Pressure.NONE, BaseNotice.read(fs, log).orElseThrow().pressure());
+    assertEquals(VolumeUse.Pressure.NONE, row("v").use().pressure());
 
     List<Range> lost = lostRanges("v@b");
     assertEquals(1, lost.size());
@@ -261,12 +242,12 @@ class StoreLossTest extends StoreFixture {
   @Tag("slow")
   void storeThatLostItsRootInBothCopiesGoesWithItsVolume() throws Exception {
     var _ = snapshot("v@s", createFilled("v", BLOCKS));
-    for (Attr copy : files("v@.index-")) {
+    for (Attr copy : files(StoreFileRow.Kind.INDEX)) {
       loss().destroy(copy, copy.size() - 1);
     }
     restartJob();
     roundsUntil("the job to report the loss", () -> !jobFailures().isEmpty());
-    assertEquals(2, files("v@.index-").size());
+    assertEquals(2, files(StoreFileRow.Kind.INDEX).size());
     assertEquals(
         ErrorCode.DATA_LOST, assertThrows(AshlarException.class, () -> salvage("v")).code());
   }
@@ -289,7 +270,7 @@ class StoreLossTest extends StoreFixture {
   }
 
   private long floorBytes(String volume) throws AshlarException {
-    return BaseNotice.read(fs, file(volume).inode()).orElseThrow().base().floor() * BLOCK;
+    return row(volume).row().content().newest().floor() * BLOCK;
   }
 
   private void awaitRebased(String volume) throws IOException {
@@ -308,11 +289,8 @@ class StoreLossTest extends StoreFixture {
     return fs.resolve("/.volumes/" + name).attr();
   }
 
-  private List<Attr> files(String prefix) throws AshlarException {
-    return entries().stream()
-        .filter(entry -> entry.name().startsWith(prefix))
-        .map(MasterReply.Entry::attr)
-        .toList();
+  private List<Attr> files(StoreFileRow.Kind kind) throws AshlarException {
+    return storeFiles("v", kind).stream().map(VolumeReply.StoreFile::file).toList();
   }
 
   /** Where a lane has a block with a tag. */

@@ -7,31 +7,27 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.client.FileHandle;
-import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.protocol.message.CommittedRequest;
-import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.ReplicaRequest;
+import dev.ashlar.protocol.message.StoreCommand;
+import dev.ashlar.protocol.message.VolumeCommand;
+import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.protocol.message.VolumeRequest;
 import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.volume.attachment.AttachedVolume;
-import dev.ashlar.volume.files.BaseNotice;
 import dev.ashlar.volume.lifecycle.VolumeService;
+import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.BeforeEach;
@@ -70,16 +66,12 @@ class StoreRaceTest extends StoreFixture {
   }
 
   /**
-   * Runs an action before each of the next commands that name an entry with this prefix.
-   *
-   * @return the number of those commands so far
+   * Runs an action before the next request of a type. The result tells whether that has happened.
    */
-  private AtomicInteger before(String prefix, int times, Calls.Action<IOException> action) {
-    AtomicInteger seen = new AtomicInteger();
+  private AtomicBoolean before(Class<?> type, Calls.Action<IOException> action) {
+    AtomicBoolean seen = new AtomicBoolean();
     slowClient.intercept((request, forward) -> {
-      if (request instanceof Command
-          && request.toString().contains(prefix)
-          && seen.getAndIncrement() < times) {
+      if (type.isInstance(request) && !seen.getAndSet(true)) {
         run(action);
       }
       return forward.get();
@@ -95,59 +87,6 @@ class StoreRaceTest extends StoreFixture {
     }
   }
 
-  private AtomicInteger giveNameToCloneBeforeUnlink(String volume) {
-    return before(
-        volume + "@.index", 1, () -> volumes.rename(name(volume + "-clone"), name(volume)));
-  }
-
-  private long directory() throws AshlarException {
-    return fs.resolve("/.volumes").attr().inode();
-  }
-
-  private void changeDirectory() throws AshlarException {
-    var _ = fs.mkdir(directory(), "noise", 0700);
-    fs.rmdir(directory(), "noise");
-  }
-
-  private List<String> names(String prefix) throws AshlarException {
-    return entries().stream()
-        .map(MasterReply.Entry::name)
-        .filter(name -> name.startsWith(prefix))
-        .toList();
-  }
-
-  /** Leaves the links of a volume behind, as a removal does that is killed. */
-  private void unlinkLogs(String volume) throws AshlarException {
-    fs.unlink(directory(), volume + "@s1");
-    fs.unlink(directory(), volume);
-  }
-
-  @Test
-  void lateJobLeavesTheLinksOfTheNextVolumeWithThatName() throws IOException {
-    int[] tags = createWithClone("job");
-    unlinkLogs("job");
-    AtomicInteger unlinks = giveNameToCloneBeforeUnlink("job");
-    roundsUntil("the job to remove the links", () -> unlinks.get() > 0);
-    verify("job", tags);
-  }
-
-  @Test
-  void lateRemovalLeavesTheLinksOfTheNextVolumeWithThatName() throws IOException {
-    int[] tags = createWithClone("removed");
-    var _ = giveNameToCloneBeforeUnlink("removed");
-    slow.removeWithSnapshots(name("removed"));
-    verify("removed", tags);
-  }
-
-  @Test
-  void lateRenameLeavesTheLinksOfTheNextVolumeWithThatName() throws IOException {
-    int[] tags = createWithClone("renamed");
-    var _ = giveNameToCloneBeforeUnlink("renamed");
-    slow.rename(name("renamed"), name("elsewhere"));
-    verify("renamed", tags);
-    verify("elsewhere@s1", tags);
-  }
-
   @Test
   void lateJobLeavesTheLaneOfTheNextVolumeWithThatName() throws IOException {
     int[] tags = createWithClone("db");
@@ -157,20 +96,13 @@ class StoreRaceTest extends StoreFixture {
     absorbAll();
     overwrite("db", tags, 8, 8, 3);
     volumes.snapshot(name("db@s3"));
-    AtomicBoolean swapped = new AtomicBoolean();
-    slowClient.intercept((request, forward) -> {
-      CompletableFuture<RpcReply> reply = forward.get();
-      if (request instanceof Command
-          && request.toString().contains("db@.log-")
-          && !swapped.getAndSet(true)) {
-        var _ = reply.join();
-        run(() -> {
-          volumes.rename(name("db"), name("db-old"));
-          volumes.rename(name("db-clone"), name("db"));
-        });
-      }
-      return reply;
-    });
+    AtomicBoolean swapped =
+        before(
+            StoreCommand.FreezeLog.class,
+            () -> {
+              volumes.rename(name("db"), name("db-old"));
+              volumes.rename(name("db-clone"), name("db"));
+            });
     roundsUntil("the snapshot to be absorbed", () -> swapped.get() && isStub("db-old@s3"));
     verify("db", cloned);
     volumes.removeWithSnapshots(name("db"));
@@ -192,7 +124,7 @@ class StoreRaceTest extends StoreFixture {
                 .attach(name("journaled"), MEMORY)) {
       write(volume, tags, 0, 8, 2);
       volume.flush();
-      byte[] oldNotice = fs.getxattr(inode, BaseNotice.ATTRIBUTE);
+
       AtomicBoolean seen = new AtomicBoolean();
       long logBytes = fs.getattr(inode).size();
       client.intercept((request, forward) -> {
@@ -200,10 +132,9 @@ class StoreRaceTest extends StoreFixture {
           sent.add(request);
         }
         CompletableFuture<RpcReply> reply = forward.get();
-        if (request instanceof MasterRequest.GetXattr get
-            && get.name().equals(BaseNotice.ATTRIBUTE)
-            && reply.join().message() instanceof MasterReply.Bytes notice
-            && !Arrays.equals(notice.bytes(), oldNotice)
+        if (request instanceof VolumeRequest.GetVolume
+            && reply.join().message() instanceof VolumeReply.Page page
+            && page.volumes().getFirst().row().content().announced() != null
             && !seen.getAndSet(true)) {
           run(() -> {
             while (fs.getattr(inode).size()
@@ -230,73 +161,77 @@ class StoreRaceTest extends StoreFixture {
   }
 
   @Test
-  void removalTriesAgainAfterAnUnrelatedChange() throws IOException {
-    var _ = createWithClone("retried");
-    // With a clock that stands still, a slow machine cannot end the attempts.
-    VolumeService patient =
-        new VolumeService(
-            slowClient.files(), ShiftedWorld.of(() -> 0), "slow", Duration.ofSeconds(30));
-    var _ = before("retried@.index", 2, this::changeDirectory);
-    patient.removeWithSnapshots(name("retried"));
-    assertEquals(List.of(), names("retried@"));
-  }
-
-  @Test
-  void jobAbsorbsWhileChangesKeepItFromRemovingLinks() throws IOException {
-    int[] tags = createWithClone("noisy");
-    unlinkLogs("noisy");
-    AtomicInteger unlinks = before("noisy@.index", Integer.MAX_VALUE, this::changeDirectory);
-    overwrite("noisy-clone", tags, 0, 1, 2);
-    volumes.snapshot(name("noisy-clone@s2"));
-    absorbAll();
-    assertTrue(unlinks.get() > 0 && !names("noisy@.index").isEmpty());
-
-    slowClient.intercept(InterceptedClient.Interceptor.NONE);
-    roundsUntil("the links to go", () -> names("noisy@").isEmpty());
-    verify("noisy-clone@s2", tags);
-  }
-
-  @Test
-  void readerGivesUpOnALogThatKeepsChanging() throws IOException {
-    var _ = createWithClone("restless");
-    volumes.remove(name("restless-clone"));
-    long log = volumes.identity(name("restless"));
-    for (String link : names("restless@.index")) {
-      fs.unlink(directory(), link); // so that every attempt finds its base gone
-    }
-    AtomicLong nowNs = new AtomicLong();
-    int[] changes = {0};
-    slowClient.intercept((request, forward) -> {
-      if (request instanceof CommittedRequest.CommittedReadDir && ++changes[0] < 100) {
-        nowNs.addAndGet(Duration.ofSeconds(10).toNanos());
-        run(() -> {
-          try (FileHandle file = fs.open(log, OpenMode.WRITE)) {
-            long bytes = fs.getattr(log).size();
-            var _ = fs.truncate(file, bytes + 1);
-            var _ = fs.truncate(file, bytes);
-          }
-        });
-      }
-      return forward.get();
-    });
-    VolumeService reader =
-        new VolumeService(
-            slowClient.files(), ShiftedWorld.of(nowNs::get), "slow", Duration.ofSeconds(30));
-    AshlarException failure =
-        assertThrows(AshlarException.class, () -> reader.attachReadOnly(name("restless"), MEMORY));
-    assertEquals(ErrorCode.CONFLICT, failure.code(), failure.getMessage());
-    volumes.removeWithSnapshots(name("restless"));
-  }
-
-  @Test
-  void cloneFailsIfItsOriginGoesBeforeItHasTheLinks() throws IOException {
+  void cloneFailsIfItsOriginIsReplacedMeanwhile() throws IOException {
     var _ = createWithClone("origin");
-    volumes.remove(name("origin-clone"));
-    var _ = before("orphan@.", 1, () -> volumes.removeWithSnapshots(name("origin")));
+    var _ =
+        before(
+            VolumeCommand.CloneVolume.class,
+            () -> {
+              volumes.removeWithSnapshots(name("origin"));
+              volumes.create(name("origin"), 1 << 20, "");
+              volumes.snapshot(name("origin@s1"));
+            });
+
     AshlarException failure =
         assertThrows(
             AshlarException.class, () -> slow.cloneSnapshot(name("origin@s1"), name("orphan")));
-    assertEquals(ErrorCode.VERSION_GONE, failure.code());
-    assertEquals(List.of(), names("orphan"));
+
+    assertEquals(ErrorReason.TARGET_CHANGED, failure.reason());
+    assertEquals(List.of(), volumes.names("orphan"));
+  }
+
+  /** Runs a second job, which takes the stores over from the first, until a condition holds. */
+  private void successorRunsUntil(Calls.Call<Boolean, IOException> condition) {
+    AtomicLong skippedNs = new AtomicLong();
+    VolumeReclaimer successor =
+        new VolumeReclaimer(fs, ShiftedWorld.of(() -> System.nanoTime() + skippedNs.get()));
+    InProcessCluster.await(
+        "the second job",
+        () -> {
+          skippedNs.addAndGet(Duration.ofSeconds(4).toNanos());
+          var _ = successor.round();
+          return condition.run();
+        });
+  }
+
+  @Test
+  void replacedJobCannotAnnounceAnEpochThatItsSuccessorHasReleased() throws IOException {
+    int[] tags = createWithClone("paused");
+    overwrite("paused", tags, 0, 8, 2);
+    volumes.snapshot(name("paused@s2"));
+    int[] second = tags.clone();
+    overwrite("paused", tags, 0, 8, 3);
+    AtomicBoolean replaced =
+        before(
+            StoreCommand.AnnounceBase.class, () -> successorRunsUntil(() -> isAbsorbed(catalog())));
+
+    roundsUntil("the first job to wake", replaced::get);
+    absorbAll();
+
+    verify("paused@s2", second);
+    verify("paused", tags);
+  }
+
+  @Test
+  void jobKeepsAnEpochThatAnotherHasAnnouncedSinceItsListing() throws IOException {
+    int[] tags = createWithClone("listed");
+    overwrite("listed", tags, 0, 8, 2);
+    volumes.snapshot(name("listed@s2"));
+    absorbAll();
+    volumes.remove(name("listed-clone"));
+    volumes.remove(name("listed@s1")); // which leaves garbage
+    AtomicBoolean overtaken =
+        before(
+            StoreCommand.LeaseStoreFile.class,
+            () -> {
+              overwrite("listed", tags, 8, 8, 3);
+              volumes.snapshot(name("listed@s3"));
+              successorRunsUntil(() -> isAbsorbed(catalog()));
+            });
+
+    roundsUntil("the first job to wake", overtaken::get);
+    absorbAll();
+
+    verify("listed@s3", tags);
   }
 }

@@ -2,18 +2,24 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import java.io.IOException;
-import java.time.Duration;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Clones divide the data of a volume among lanes, which must not make it slow to read. */
+/**
+ * Each volume of a family writes to one lane, and all lanes have the strongest policy of the
+ * family.
+ */
 @Tag("extended")
 class VolumeLanesTest extends StoreFixture {
 
   private long lanes(String volume) throws IOException {
-    return entries().stream().filter(entry -> entry.name().startsWith(volume + "@.data-")).count();
+    return storeFiles(volume, StoreFileRow.Kind.LANE).size();
   }
 
   /** Overwrites every so many blocks, and absorbs them. */
@@ -29,7 +35,7 @@ class VolumeLanesTest extends StoreFixture {
   }
 
   @Test
-  void lanesOfRemovedClonesAreMerged() throws IOException {
+  void clonesAddNoLaneToTheirOrigin() throws IOException {
     int[] tags = createFilled("nightly", 1024);
     volumes.snapshot(name("nightly@s1"));
     absorbAll();
@@ -42,37 +48,34 @@ class VolumeLanesTest extends StoreFixture {
         volumes.remove(name("copy-" + (night - 1)));
       }
     }
-    skip(Duration.ofDays(1)); // so little is merged by the daily defragmentation
-
-    roundsUntil("one lane before the clone, and one after it", () -> lanes("nightly") == 2);
-    assertEquals(1, lanes("copy-4"));
+    assertEquals(1, lanes("nightly"));
     verify("copy-4", cloned);
     verify("nightly@s4", cloned);
     verify("nightly", tags);
   }
 
   @Test
-  void lanesWithDifferentPoliciesStayApart() throws IOException {
+  void storeHasTheStrongestPolicyOfItsVolumes() throws IOException {
     int[] tags = createFilled("mixed", 256);
     volumes.snapshot(name("mixed@s1"));
     absorbAll();
-    volumes.cloneSnapshot(name("mixed@s1"), name("mixed-a"));
+    volumes.cloneSnapshot(name("mixed@s1"), name("mixed-clone"));
     change("mixed", tags, 0, 10, 2);
-    volumes.cloneSnapshot(name("mixed@s2"), name("mixed-b"));
-    volumes.remove(name("mixed-a"));
-    long lane =
-        entries().stream()
-            .filter(entry -> entry.name().startsWith("mixed@.data-"))
-            .mapToLong(entry -> entry.attr().inode())
-            .max()
-            .orElseThrow();
-    var _ = fs.setPolicy(lane, "mirror-2");
-    for (int days = 0; days < 20; days++) {
-      skip(Duration.ofDays(1));
-      round();
-    }
-    assertEquals("mirror-2", fs.getattr(lane).policy());
-    assertEquals(2, lanes("mixed"));
+    String weak = row("mixed").log().policy();
+
+    var _ = fs.setPolicy(volumes.identity(name("mixed-clone")), "mirror-3");
+    roundsUntil("the stronger policy", () -> policies("mixed").equals(Set.of("mirror-3")));
+
+    volumes.remove(name("mixed-clone"));
+    roundsUntil("the policy of the origin", () -> policies("mixed").equals(Set.of(weak)));
     verify("mixed", tags);
+  }
+
+  private Set<String> policies(String volume) throws IOException {
+    return Stream.concat(
+            storeFiles(volume, StoreFileRow.Kind.INDEX).stream(),
+            storeFiles(volume, StoreFileRow.Kind.LANE).stream())
+        .map(file -> file.file().policy())
+        .collect(Collectors.toSet());
   }
 }

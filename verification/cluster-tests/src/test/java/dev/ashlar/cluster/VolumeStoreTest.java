@@ -6,14 +6,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
-import dev.ashlar.client.FileHandle;
-import dev.ashlar.client.OpenMode;
 import dev.ashlar.maintenance.ScheduledSnapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.storage.WriteTuning;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.volume.attachment.AttachedVolume;
@@ -21,16 +18,13 @@ import dev.ashlar.volume.catalog.VolumeInfo;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Volume;
-import dev.ashlar.volume.files.BaseNotice;
+import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.files.FrozenLengths;
-import dev.ashlar.volume.files.LogHead;
-import dev.ashlar.volume.files.StoreLinks;
-import dev.ashlar.volume.files.StoreName;
 import dev.ashlar.volume.files.VolumeDirectory;
+import dev.ashlar.volume.lease.LeasedLog;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -43,7 +37,6 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -69,9 +62,8 @@ class VolumeStoreTest extends StoreFixture {
     return tags;
   }
 
-  private void awaitFreed(String prefix, int blocks) throws IOException {
-    roundsUntil(
-        "the space", () -> allocatedBytes(prefix + "@.data") <= 1.15 * blocks * BLOCK + (1 << 20));
+  private void awaitFreed(String volume, int blocks) throws IOException {
+    roundsUntil("the space", () -> laneBytes(volume) <= 1.15 * blocks * BLOCK + (1 << 20));
   }
 
   @Test
@@ -142,32 +134,6 @@ class VolumeStoreTest extends StoreFixture {
     verify("striped-clone@s2", tags);
     long requests = fs.stats().blockReads() - before;
     assertTrue(requests <= BLOCKS / 16, requests + " requests");
-  }
-
-  @Test
-  void storeWhoseCreationWasInterruptedGetsBothCopiesOfItsIndex() throws IOException {
-    int[] tags = createFilled("half", BLOCKS);
-    var _ =
-        fs.mknod(
-            directory().inode(),
-            new StoreName("half", StoreName.Kind.INDEX, 7, 0).toString(),
-            0600,
-            "");
-    volumes.snapshot(name("half@s1"));
-    absorbAll();
-    assertEquals(StoreName.INDEX_COPIES, inodes("half@.index").size());
-    verify("half@s1", tags);
-  }
-
-  @Test
-  void lateRemovalLeavesTheStoreOfTheNextVolumeWithThatName() throws IOException {
-    int[] tags = createWithStore("reused");
-    StoreLinks links = new StoreLinks(directory(), "reused");
-    List<VolumeDirectory.Link> listed = links.list();
-    volumes.rename(name("reused"), name("reused-away"));
-    volumes.rename(name("reused-away"), name("reused"));
-    links.unlinkAll(listed);
-    verify("reused@s1", tags);
   }
 
   private VolumeDirectory directory() throws AshlarException {
@@ -245,16 +211,14 @@ class VolumeStoreTest extends StoreFixture {
   }
 
   @Test
-  void cloneOutlivesItsOriginAndLinksNoLaterLane() throws IOException {
+  void cloneOutlivesItsOriginAndTheStoreGoesWithTheLastVolume() throws IOException {
     int[] tags = createWithStore("origin");
     int[] cloned = tags.clone();
     volumes.cloneSnapshot(name("origin@s1"), name("child"));
-    Set<Long> linked = inodes("child@.data");
+
     overwrite("origin", tags, 0, BLOCKS, 2);
     volumes.snapshot(name("origin@s2"));
     absorbAll();
-    assertEquals(linked, inodes("child@.data"));
-    assertTrue(allocatedBytes("child@.data") < 1.1 * BLOCKS * BLOCK);
 
     volumes.remove(name("origin@s1"));
     for (int i = 0; i < 10; i++) {
@@ -264,15 +228,14 @@ class VolumeStoreTest extends StoreFixture {
     verify("child", cloned);
 
     volumes.removeWithSnapshots(name("origin"));
-    roundsUntil("the origin's files to go", () -> inodes("origin").isEmpty());
+    awaitFreed("child", BLOCKS);
     verify("child", cloned);
-  }
 
-  private Set<Long> inodes(String prefix) throws AshlarException {
-    return entries().stream()
-        .filter(entry -> entry.name().startsWith(prefix))
-        .map(entry -> entry.attr().inode())
-        .collect(Collectors.toSet());
+    String store = ".store-%x-".formatted(baseOf("child").store());
+    volumes.remove(name("child"));
+    roundsUntil(
+        "the store to go",
+        () -> entries().stream().noneMatch(entry -> entry.name().startsWith(store)));
   }
 
   @Test
@@ -304,11 +267,11 @@ class VolumeStoreTest extends StoreFixture {
   }
 
   @Test
-  void fileCopyOfAVolumeOutlivesItsSource() throws IOException {
+  void fileCopyOfASnapshotOutlivesItsSource() throws IOException {
     int[] tags = createWithStore("first");
-    ashlar("cp /.volumes/first /.volumes/second");
+    ashlar("cp /.volumes/first@s1 /.volumes/second");
     volumes.removeWithSnapshots(name("first"));
-    assertEquals(Set.of(), inodes("first"));
+
     round();
     verify("second", tags);
   }
@@ -328,7 +291,7 @@ class VolumeStoreTest extends StoreFixture {
       round();
     }
     for (String volume : states.keySet()) {
-      assertTrue(allocatedBytes(volume + "@.data") < 4L * BLOCKS * BLOCK, volume);
+      assertTrue(laneBytes(volume) < 4L * BLOCKS * BLOCK, volume);
     }
   }
 
@@ -348,59 +311,31 @@ class VolumeStoreTest extends StoreFixture {
   void rollbackIsNotComparedWithALogThatHasForgottenItsWrites() throws IOException {
     int[] tags = createWithStore("late");
     int[] first = tags.clone();
-    long inode = volumes.identity(name("late"));
     overwrite("late", tags, 0, 10, 2);
-    roundsUntil("a new base", () -> isBehind(inode));
-    byte[] notice = fs.getxattr(inode, BaseNotice.ATTRIBUTE);
-    fs.removexattr(inode, BaseNotice.ATTRIBUTE); // the writer has not seen it yet
-    overwrite("late", tags, 100, 10, 3);
+    roundsUntil("a new base", () -> isBehind("late"));
+    try (LeasedLog log =
+        volumes
+            .attacher()
+            .leases()
+            .acquireAfterWriter(name("late"))) { // a writer that has not seen it yet
+      Volume volume =
+          Volume.open(log, VolumeConfig.offline(RealWorld.INSTANCE, MEMORY.getAsLong()));
+      write(volume, tags, 100, 10, 3);
+      volume.checkpoint();
+    }
     volumes.snapshot(name("late@s2"));
-    fs.setxattr(inode, BaseNotice.ATTRIBUTE, notice, false, false);
-    roundsUntil("the next base", () -> isStub("late@s2") && isBehind(inode));
+    roundsUntil("the next base", () -> isStub("late@s2") && isBehind("late"));
+
     volumes.rollback(name("late@s1"));
+    overwrite("late", first, 5, 200, 4); // at the positions that the earlier log has used
     volumes.snapshot(name("late@s3"));
     absorbAll();
     verify("late", first);
     verify("late@s3", first);
   }
 
-  private boolean isBehind(long inode) throws AshlarException {
-    LogHead log = LogHead.read(fs, RealWorld.INSTANCE, inode);
-    return BaseNotice.read(fs, inode)
-        .filter(notice -> notice.appliesTo(log.base(), log.bytes()))
-        .isPresent();
-  }
-
-  @Test
-  void logWithADamagedEndKeepsItsStore() throws IOException {
-    int[] tags = createWithStore("torn");
-    volumes.remove(name("torn@s1"));
-    long inode = volumes.identity(name("torn"));
-    long bytes = fs.getattr(inode).size();
-    try (FileHandle file = fs.open(inode, OpenMode.WRITE)) {
-      var _ = fs.write(file, bytes, ByteBuffer.allocate(1));
-      fs.flush(file);
-      restartJob();
-      round();
-      round();
-      assertTrue(jobFailures().containsKey("volume torn"));
-      var _ = fs.truncate(file, bytes);
-    }
-    verify("torn", tags);
-  }
-
-  @Test
-  void snapshotThatCannotBeReplacedHoldsUpNoOther() throws IOException {
-    int[] tags = createWithStore("linked");
-    overwrite("linked", tags, 0, 1, 2);
-    volumes.snapshot(name("linked@s2"));
-    fs.link(volumes.identity(name("linked@s2")), Attr.ROOT, "hard-link");
-    overwrite("linked", tags, 1, 1, 3);
-    volumes.snapshot(name("linked@s3"));
-    roundsUntil("the later snapshot", () -> isStub("linked@s3"));
-    assertEquals(Set.of("volume linked@s2"), jobFailures().keySet());
-    fs.unlink(Attr.ROOT, "hard-link");
-    volumes.remove(name("linked@s2"));
+  private boolean isBehind(String volume) throws AshlarException {
+    return row(volume).row().content().announced() != null;
   }
 
   @Test
@@ -425,18 +360,6 @@ class VolumeStoreTest extends StoreFixture {
             verify(volume, state.getValue(), state.getKey());
           }
         }
-        assertEquals(
-            2,
-            there
-                .resolve(
-                    "/.volumes/"
-                        + entries().stream()
-                            .map(MasterReply.Entry::name)
-                            .filter(each -> each.startsWith("whole2@.index"))
-                            .findFirst()
-                            .orElseThrow())
-                .attr()
-                .links());
         absorbAll();
       }
     }
@@ -532,6 +455,26 @@ class VolumeStoreTest extends StoreFixture {
     volumes.snapshot(name("huge@s2"));
     absorbAll();
     assertEquals(0, volumes.info(name("huge@s2")).usedBytes());
-    assertTrue(allocatedBytes("huge") < 2 << 20);
+    assertTrue(allocatedBytes("huge") + laneBytes("huge") < 2 << 20);
+  }
+
+  @Test
+  void snapshotOfAnUnchangedVolumeCostsTheJobNothing() throws IOException {
+    int[] tags = createWithStore("still");
+    roundsUntil(
+        "the volume to be absorbed",
+        () -> row("still").log().size() == row("still").row().content().absorbedBytes());
+
+    long id = row("still").row().id();
+    volumes.snapshot(name("still@s2"));
+
+    assertEquals(0, fs.getattr(volumes.identity(name("still@s2"))).size());
+    assertEquals(
+        List.of(),
+        catalog().rows().volumes().stream()
+            .flatMap(volume -> volume.snapshots().stream())
+            .filter(snapshot -> snapshot.row().name().equals("s2") && snapshot.row().volume() == id)
+            .toList());
+    verify("still@s2", tags);
   }
 }
