@@ -64,6 +64,12 @@ public final class VolumeQueries {
         yield new VolumeReply.Attachments(attachmentsOf(m.subject()));
       }
       case VolumeRequest.FindStoreFiles m -> storeFiles(m);
+      case VolumeRequest.CheckGrants m -> {
+        if (limits != null) {
+          limits.requireGrants(m.log(), m.store());
+        }
+        yield new MasterReply.Done();
+      }
       case VolumeRequest.ListStores m -> stores(m);
     };
   }

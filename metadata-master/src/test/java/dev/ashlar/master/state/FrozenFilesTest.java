@@ -146,6 +146,7 @@ class FrozenFilesTest {
 
   @Test
   void limitedCallerFreezesOnlyItsOwnVolume() {
+    v = VolumeWorld.withoutRows(Changes.ENTRY_BUDGET);
     long own = v.file("vm", 1);
     long other = v.file("other", 1);
     as("vm", IdentityRole.CLIENT);
@@ -319,7 +320,7 @@ class FrozenFilesTest {
   void recordedLogReplays() throws Exception {
     String file = System.getProperty("ashlar.record");
     if (file != null) {
-      v = new VolumeWorld(4);
+      v = VolumeWorld.withoutRows(4);
       long log = v.file("vm", 8);
       long frozen = v.freeze(log, "vm@a");
       v.write(log, 0, 2);

@@ -7,13 +7,11 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
-import dev.ashlar.master.state.log.AccessCommand;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.access.Caller;
-import dev.ashlar.protocol.access.KeptVolumeNames;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
@@ -96,7 +94,7 @@ class GuardedChangeTest {
     }
   }
 
-  /** Also pins the names of kept volumes. -Dashlar.record=FILE records the log. */
+  /** -Dashlar.record=FILE records the log. */
   @Test
   @SuppressWarnings("JUnitMethodInvoked") // the log records the commands of the other tests
   void recordedLogReplays() throws Exception {
@@ -112,26 +110,8 @@ class GuardedChangeTest {
     endedLeaseStopsTheChangeEvenIfTheSenderHasANewOne();
     changedFileIsNotRemoved();
     snapshotOfTheSameNameIsAnotherSnapshot();
-    onlyItsRemoverCoversAKeptVolumeUntilARevocation();
-    RecordedLog.write(Path.of(file), new MetadataState(), w.log);
-  }
 
-  @Test
-  void onlyItsRemoverCoversAKeptVolumeUntilARevocation() {
-    long log = v.file("db", 1);
-    Caller tenant = new Caller("tenant", 0, 0, "", "db");
-    w.identify(11, tenant, IdentityRole.CLIENT);
-    w.identify(12, new Caller("successor", 0, 0, "", "db"), IdentityRole.CLIENT);
-    w.open(11);
-    w.open(12);
-    String kept = KeptVolumeNames.prefixOf(tenant) + "1000-0123456789ab";
-    done(w.client(11, new Command.Rename(dir, "db", dir, kept, true, false)));
-    Command undelete = new Command.Rename(dir, kept, dir, "db", true, false);
-    refused(ErrorCode.PERMISSION, w.client(12, undelete));
-    refused(ErrorCode.PERMISSION, w.client(12, new Command.AcquireLease(log)));
-    var _ = w.apply(new AccessCommand.Revoke("tenant", 1_000));
-    refused(ErrorCode.PERMISSION, w.client(11, undelete));
-    done(w.ask(undelete));
+    RecordedLog.write(Path.of(file), new MetadataState(), w.log);
   }
 
   @Test

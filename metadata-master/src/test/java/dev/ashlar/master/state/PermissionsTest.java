@@ -280,7 +280,8 @@ class PermissionsTest {
     assertEquals(List.of(0, 0700), List.of(attr(volumes).uid(), attr(volumes).mode()));
     ok(VM, new Command.AcquireLease(mknod(ROOT, volumes, "db", 0600)));
     denied(VM, new Command.AcquireLease(mknod(ROOT, volumes, "db2", 0666)));
-    mknod(VM, volumes, "db@monday", 0600);
+    denied(VM, new Command.Mknod(volumes, "db@monday", 0600, 0, 0, ""));
+    ok(VM, new Command.AcquireLease(mknod(ROOT, volumes, "db@monday", 0600)));
     assertEquals(List.of("db", "db@monday"), list(VM, volumes));
     denied(VM, new Command.Symlink(volumes, "db@link", "db2", 0, 0));
     denied(VM, rename(volumes, "db@monday", volumes, "db2"));

@@ -12,6 +12,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.query.SpaceHolders;
 import dev.ashlar.master.state.access.Permissions;
 import dev.ashlar.master.state.snapshot.SnapshotSpace;
+import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
@@ -37,7 +38,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The files of a store and their reserved names, in a cluster with credentials. */
+/** The files of a store and their reserved names, in a cluster with credentials at level 7. */
 class StoreGuardTest {
   private static final long GUEST = 11;
   private static final long HOST = 12;
@@ -46,7 +47,7 @@ class StoreGuardTest {
   private static final String DATA = "vm@.data-1-1";
   private static final String SINGLE = "mirror-1-16k-16k";
 
-  private final VolumeWorld v = new VolumeWorld();
+  private final VolumeWorld v = VolumeWorld.withoutRows(Changes.ENTRY_BUDGET);
   private final StateFixture w = v.w;
   private final long dir = v.volumes;
   private long log;

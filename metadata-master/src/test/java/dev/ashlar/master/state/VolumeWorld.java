@@ -6,7 +6,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.OldLevel;
 import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.volume.ReservedNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
@@ -22,7 +24,7 @@ import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.List;
 
-/** An {@link ExtentWorld} at the newest level, with the directory of the volumes. */
+/** An {@link ExtentWorld} with the directory of the volumes, by default at the newest level. */
 final class VolumeWorld {
   static final String STUB = ReservedNames.BASE_ATTRIBUTE;
 
@@ -35,7 +37,16 @@ final class VolumeWorld {
   }
 
   VolumeWorld(int budget) {
-    x.upgrade();
+    this(budget, FeatureLevel.LATEST);
+  }
+
+  /** The level of 0.7.0, at which a volume is a convention of file names. */
+  static VolumeWorld withoutRows(int budget) {
+    return new VolumeWorld(budget, OldLevel.VOLUME_STORES);
+  }
+
+  private VolumeWorld(int budget, int level) {
+    w.raiseLevel(level);
     w.state = new MetadataState(budget);
     volumes = w.mkdir(Attr.ROOT, ".volumes");
   }

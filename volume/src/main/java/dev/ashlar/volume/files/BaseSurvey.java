@@ -39,7 +39,7 @@ public final class BaseSurvey implements EpochWalk.Visitor {
     if (!base.hasData()) {
       return new RangeSet();
     }
-    try (PinnedStore store = PinnedStore.open(access, access.filesOf(base))) {
+    try (PinnedStore store = PinnedStore.open(access, base)) {
       return new BaseSurvey(store, progress).run(base);
     }
   }

@@ -36,7 +36,7 @@ public final class Bases implements BaseSource {
     memoryBytes = resources.memoryBytes();
     StoredBase opened =
         new StoredBase(
-            () -> PinnedStore.open(access, files),
+            () -> PinnedStore.open(access, base, files),
             base,
             cacheOf(base.store()),
             resources,

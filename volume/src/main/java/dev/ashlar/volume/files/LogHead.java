@@ -3,6 +3,8 @@ package dev.ashlar.volume.files;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogBase;
@@ -28,6 +30,16 @@ public record LogHead(LogBase base, long bytes) {
       throw Blocks.corrupt("footer", log.size() / BLOCK_BYTES);
     }
     return new LogHead(Footer.readBase(log, log.size() / BLOCK_BYTES - 1), log.size());
+  }
+
+  /** Whether the last footer of a log is lost. */
+  public static boolean isDamaged(StoreAccess access) throws AshlarException {
+    return !Calls.attempt(
+        () -> {
+          var _ = read(access);
+        },
+        ErrorCode.DATA_LOST,
+        ErrorCode.CORRUPT);
   }
 
   /** Whether a file of this length adds nothing to its base, as an absorbed snapshot does. */

@@ -49,7 +49,7 @@ public final class LossMap {
     LossMap losses = new LossMap(new SalvagedMap(damaged, config), pieces);
     losses.searchLog(finder.in(log.reader().attr()));
     if (damaged.base().hasData()) {
-      try (PinnedStore store = PinnedStore.open(access, access.filesOf(damaged.base()))) {
+      try (PinnedStore store = PinnedStore.open(access, damaged.base())) {
         StoreDamage damage = finder.in(store);
         EpochWalk.run(
             store.index(),

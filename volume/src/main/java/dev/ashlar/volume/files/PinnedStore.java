@@ -10,6 +10,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.store.StoreImage;
 import dev.ashlar.volume.store.StoreRoot;
@@ -38,8 +39,42 @@ public final class PinnedStore implements AutoCloseable {
     this.fs = fs;
   }
 
-  /** Fails with VERSION_GONE if the directory does not have the store. */
-  static PinnedStore open(StoreAccess access, StoreAccess.Listing files) throws AshlarException {
+  /**
+   * Waits for the grants that limited credentials need in the lanes of other volumes. Fails with
+   * VERSION_GONE if the directory does not have the store.
+   */
+  static PinnedStore open(StoreAccess access, LogBase base, StoreAccess.Listing files)
+      throws AshlarException {
+    Deadline deadline = new Deadline(access.directory().world(), GRANT_PATIENCE);
+    for (boolean asked = false; ; asked = true) {
+      try {
+        access.checkGrants(base.store());
+        return pinLatest(access, files);
+      } catch (AshlarException e) {
+        if (e.reason() != ErrorReason.NOT_GRANTED) {
+          throw e;
+        }
+        if (!asked) {
+          access.requestGrants(base.store());
+        }
+        if (!deadline.pause()) {
+          throw new AshlarException(
+              ErrorCode.RETRY,
+              "Volume "
+                  + access.volume()
+                  + " waits for the job volume-cleaner to grant these credentials the blocks of its origin; try again, or see 'ashlar health'",
+              e);
+        }
+      }
+    }
+  }
+
+  static PinnedStore open(StoreAccess access, LogBase base) throws AshlarException {
+    return open(access, base, access.filesOf(base));
+  }
+
+  private static PinnedStore pinLatest(StoreAccess access, StoreAccess.Listing files)
+      throws AshlarException {
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
       PinnedStore pinned = new PinnedStore(access.directory().fs());
       boolean complete = false;
@@ -73,7 +108,9 @@ public final class PinnedStore implements AutoCloseable {
     pinIndex(access.directory(), files);
     for (VolumeReply.StoreFile file : files) {
       if (file.row().kind() == StoreFileRow.Kind.LANE) {
-        lanes.put((int) file.row().number(), pinLane(access, file.row()));
+        lanes.put(
+            (int) file.row().number(),
+            new PinnedLog(fs, access.directory().world(), file.file().inode()));
       }
     }
     if (!isLatest()) {
@@ -81,31 +118,6 @@ public final class PinnedStore implements AutoCloseable {
     }
     root = StoreRoot.read(index());
     return true;
-  }
-
-  /** Waits for the grants that limited credentials need in the lane of another volume. */
-  private PinnedLog pinLane(StoreAccess access, StoreFileRow lane) throws AshlarException {
-    Deadline deadline = new Deadline(access.directory().world(), GRANT_PATIENCE);
-    for (boolean asked = false; ; asked = true) {
-      try {
-        return new PinnedLog(fs, access.directory().world(), lane.inode());
-      } catch (AshlarException e) {
-        if (e.reason() != ErrorReason.NOT_GRANTED) {
-          throw e;
-        }
-        if (!asked) {
-          access.requestGrants(lane.store());
-        }
-        if (!deadline.pause()) {
-          throw new AshlarException(
-              ErrorCode.RETRY,
-              "Volume "
-                  + access.volume()
-                  + " waits for the job volume-cleaner to grant these credentials the blocks of its origin; try again, or see 'ashlar health'",
-              e);
-        }
-      }
-    }
   }
 
   private void pinIndex(VolumeDirectory directory, List<VolumeReply.StoreFile> files)

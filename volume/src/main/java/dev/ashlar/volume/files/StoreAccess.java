@@ -2,14 +2,17 @@ package dev.ashlar.volume.files;
 
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.LogState;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.protocol.message.VolumeRequest;
 import dev.ashlar.volume.log.BaseSource;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.migration.OldAttributes;
@@ -97,6 +100,17 @@ public record StoreAccess(VolumeDirectory directory, String volume, long log) {
             && found.volumeBytes() > 0
             && found.base().floor() >= 0
             && found.base().floor() <= logBytes / BLOCK_BYTES);
+  }
+
+  /** Fails with NOT_GRANTED while limited credentials lack the grants of the log's volume. */
+  void checkGrants(long store) throws AshlarException {
+    AshlarFileSystem fs = directory.fs();
+    if (directory.isLimited() && fs.featureLevel() >= FeatureLevel.VOLUME_ROWS) {
+      var _ =
+          fs.internal()
+              .commandChannel()
+              .query(new VolumeRequest.CheckGrants(log, store), MasterReply.Done.class);
+    }
   }
 
   /** Asks the job for the grants without which limited credentials cannot read a foreign lane. */

@@ -126,10 +126,9 @@ final class StoredBase implements BaseImage {
     try {
       return query.run(current);
     } catch (AshlarException e) {
-      // The grants for blocks that the store has moved since this version are gone.
-      boolean moved =
-          e.reason() == ErrorReason.NOT_GRANTED && !outlived && !current.store.isLatest();
-      if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.VERSION_GONE && !moved) {
+      // Grants end when the store moves their blocks, and when the volume gets another log.
+      boolean lapsed = e.reason() == ErrorReason.NOT_GRANTED && !outlived;
+      if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.VERSION_GONE && !lapsed) {
         throw e;
       }
       replace(current, null); // the pin has lapsed

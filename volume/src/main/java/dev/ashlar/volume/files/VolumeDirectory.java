@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.codec.DecodeException;
 import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.internal.errors.Calls;
@@ -16,6 +17,7 @@ import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.protocol.message.VolumeRequest;
 import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.protocol.message.VolumeSnapshotRow;
+import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.volume.migration.OldLink;
 import java.util.ArrayList;
 import java.util.List;
@@ -43,6 +45,12 @@ public record VolumeDirectory(AshlarFileSystem fs, World world, long inode) {
       more = page.more();
     }
     return found;
+  }
+
+  /** Whether the credentials have a uid, a path or a volume. */
+  public boolean isLimited() {
+    Credentials credentials = fs.credentials();
+    return credentials != null && Caller.of(credentials.identity()).isRestricted();
   }
 
   /** The copy of a file's row. A file of an earlier release has none. */

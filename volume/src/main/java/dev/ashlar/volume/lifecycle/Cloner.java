@@ -9,6 +9,7 @@ import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.volume.attachment.SharedLog;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.lease.LeasedLog;
 import java.util.List;
 
@@ -16,7 +17,8 @@ import java.util.List;
  * Makes a volume from a snapshot of another, which gets only the blocks that the snapshot shows.
  */
 record Cloner(Drafts drafts) {
-  private static final String INTERIM = "origin";
+  private static final String INTERIM_VOLUME = "_interim";
+  private static final String INTERIM_SNAPSHOT = "origin";
 
   void run(VolumeRef snapshot, long log, VolumeRef name) throws AshlarException {
     Catalog catalog = drafts.leases().catalog();
@@ -56,28 +58,33 @@ record Cloner(Drafts drafts) {
   }
 
   /**
-   * The copy has the name of the origin, so that the clone's credentials never count as its owners.
+   * The copy has a name of its own, so that the credentials of neither the clone nor the origin can
+   * read or change it.
    */
   private void cloneCopy(VolumeRef snapshot, long log, VolumeCommand.Spec spec)
       throws AshlarException {
     Catalog catalog = drafts.leases().catalog();
+    if (LogHead.isDamaged(catalog.access(snapshot, log))) {
+      throw Drafts.damaged(snapshot);
+    }
+    String name =
+        catalog.volumeDirectory().isLimited()
+            ? VolumeFiles.volumeOf(snapshot.volume())
+            : INTERIM_VOLUME;
     try (Drafts.Scope copy =
             new Drafts.Scope(
-                drafts.copy(
-                    snapshot,
-                    log,
-                    drafts.spec(new VolumeRef(VolumeFiles.volumeOf(snapshot.volume()), ""), ""),
-                    false));
+                drafts.copy(snapshot, log, drafts.spec(new VolumeRef(name, ""), ""), false));
         LeasedLog inUse = drafts.leases().acquire(snapshot, copy.draft())) {
       VolumeRef interim =
           new VolumeRef(
-              VolumeRef.of(catalog.requireRow(snapshot, inUse.inode()).row()).volume(), INTERIM);
+              VolumeRef.of(catalog.requireRow(snapshot, inUse.inode()).row()).volume(),
+              INTERIM_SNAPSHOT);
       long frozen =
           catalog
               .freeze(List.of(new ExtentCommand.Freeze.File(inUse.inode(), interim.toString())))
               .getFirst()
               .inode();
-      var _ = drafts.awaitShareable(interim, frozen);
+      drafts.requireAbsorbed(interim, frozen, snapshot);
       var _ = catalog.change(new VolumeCommand.CloneVolume(spec, frozen));
     }
   }

@@ -6,8 +6,8 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.concurrent.Retry;
-import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
+import dev.ashlar.protocol.internal.text.ShellWords;
 import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommandChannel;
@@ -20,6 +20,7 @@ import dev.ashlar.volume.attachment.SharedLog;
 import dev.ashlar.volume.catalog.AbsorptionWait;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.lease.Draft;
 import dev.ashlar.volume.lease.RowDraft;
 import dev.ashlar.volume.previous.FileDraft;
@@ -180,22 +181,49 @@ public record Drafts(Leases leases, String manager) {
    * blocks.
    */
   public boolean awaitShareable(VolumeRef snapshot, long log) throws AshlarException {
-    AbsorptionWait wait = new AbsorptionWait(catalog(), log);
-    Calls.Call<Boolean, AshlarException> absorbed =
-        () -> catalog().requireSame(snapshot, log).size() == 0;
     if (catalog().fs.credentials() == null) {
-      return wait.briefly(absorbed);
+      return new AbsorptionWait(catalog(), log).briefly(() -> isAbsorbed(snapshot, log));
     }
-    if (!wait.patiently(absorbed)) {
+    requireAbsorbed(snapshot, log, snapshot);
+    return true;
+  }
+
+  private boolean isAbsorbed(VolumeRef snapshot, long log) throws AshlarException {
+    return catalog().requireSame(snapshot, log).size() == 0;
+  }
+
+  /**
+   * @param shown the snapshot with the same content that the user has named
+   */
+  void requireAbsorbed(VolumeRef snapshot, long log, VolumeRef shown) throws AshlarException {
+    if (isAbsorbed(snapshot, log)) {
+      return;
+    }
+    if (LogHead.isDamaged(catalog().access(snapshot, log))) {
+      throw damaged(shown);
+    }
+    if (!new AbsorptionWait(catalog(), log).patiently(() -> isAbsorbed(snapshot, log))) {
       throw new AshlarException(
           ErrorCode.TIMEOUT,
-          snapshot.title()
-              + " has yet to be processed by the job "
-              + Catalog.JOB
-              + "; try again, or see 'ashlar health'. If it is damaged, copy it with 'ashlar volume export' and 'ashlar volume import'",
+          "%s has yet to be processed by the job %s; try again, or see 'ashlar health'. If it is damaged, %s"
+              .formatted(shown.title(), Catalog.JOB, rescue(shown)),
           ErrorReason.NOT_ABSORBED,
           "");
     }
-    return true;
+  }
+
+  /** The job cannot separate the blocks that a damaged log shows from its overwritten ones. */
+  static AshlarException damaged(VolumeRef snapshot) {
+    return new AshlarException(
+        ErrorCode.DATA_LOST,
+        snapshot.title()
+            + " has lost its recent writes, so it cannot be cloned; "
+            + rescue(snapshot));
+  }
+
+  private static String rescue(VolumeRef snapshot) {
+    return "save its readable part with "
+        + ShellWords.command("ashlar volume export --skip-errors %s FILE", snapshot)
+        + ", and then run 'ashlar volume import FILE NEW --format raw'";
   }
 }

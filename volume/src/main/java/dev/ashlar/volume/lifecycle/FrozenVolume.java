@@ -3,7 +3,6 @@ package dev.ashlar.volume.lifecycle;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
@@ -12,7 +11,6 @@ import dev.ashlar.protocol.message.VolumeLabel;
 import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.protocol.message.VolumeSnapshotRow;
-import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.DamagedLog;
@@ -59,8 +57,7 @@ record FrozenVolume(Catalog catalog, VolumeRef name, Attr file) {
 
   /** Returns the same state in the new store. */
   private LogBase copyStore(StoreAccess access, LogBase base, long draft) throws AshlarException {
-    Credentials credentials = catalog.fs.credentials();
-    if (credentials != null && Caller.of(credentials.identity()).isRestricted()) {
+    if (access.directory().isLimited()) {
       throw new AshlarException(
           ErrorCode.PERMISSION,
           name.title()

@@ -3,7 +3,6 @@ package dev.ashlar.volume.lifecycle;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
@@ -34,12 +33,7 @@ record KeepPolicy(Catalog catalog) {
     if (hasLessFree(log, PROMISE_FREE_SHARE)) {
       throw refusal(ErrorCode.NO_SPACE, volume, "the cluster is too full", action);
     }
-    if (!Calls.attempt(
-        () -> {
-          var _ = LogHead.read(catalog.access(volume, log.inode()));
-        },
-        ErrorCode.DATA_LOST,
-        ErrorCode.CORRUPT)) {
+    if (LogHead.isDamaged(catalog.access(volume, log.inode()))) {
       throw refusal(ErrorCode.DATA_LOST, volume, "it is damaged", action);
     }
   }

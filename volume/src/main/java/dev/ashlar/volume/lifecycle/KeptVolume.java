@@ -14,7 +14,7 @@ public record KeptVolume(VolumeRow row) {
 
   /** Tells it from other removed volumes of that name. */
   public String id() {
-    return "%012x".formatted(row.id());
+    return row.printedId();
   }
 
   public Instant removed() {

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.files.VolumeDirectory;
 import dev.ashlar.volume.previous.PreviousRelease;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -56,6 +57,7 @@ public record SnapshotTaker(Catalog catalog) {
           "One snapshot can have 1 to " + MAX_VOLUMES + " volumes, not " + snapshots.size());
     }
     long directory = catalog.directory();
+    boolean limited = new VolumeDirectory(catalog.fs, catalog.world, directory).isLimited();
     List<ExtentCommand.Freeze.File> sources = new ArrayList<>();
     Guard sameVolumes = catalog.fs.guard();
     Set<String> volumes = new HashSet<>();
@@ -69,6 +71,9 @@ public record SnapshotTaker(Catalog catalog) {
       var _ = catalog.get(snapshot.withoutSnapshot());
       // A schedule runs with a master's rights, so a link under the name must not be followed.
       long inode = catalog.fs.lookup(directory, snapshot.volume()).inode();
+      if (limited && catalog.hasRows()) { // they can add no file without a row
+        var _ = catalog.requireRow(snapshot.withoutSnapshot(), inode);
+      }
       sources.add(new ExtentCommand.Freeze.File(inode, snapshot.toString()));
       sameVolumes = sameVolumes.named(directory, snapshot.volume(), inode);
     }

@@ -44,6 +44,14 @@ public sealed interface VolumeRequest extends MasterRequest.Volumes {
   record FindStoreFiles(long directory, long store, int[] lanes, long log)
       implements VolumeRequest {}
 
+  /**
+   * Fails with NOT_GRANTED while the sender lacks the grants that a log needs in a store. Answered
+   * by {@link MasterReply.Done}.
+   */
+  @Tag(8767)
+  @Needs(Privilege.READ_FILES)
+  record CheckGrants(long log, long store) implements VolumeRequest {}
+
   /** The stores in the order of their ids. Answered by {@link VolumeReply.Stores}. */
   @Tag(8766)
   @Needs(Privilege.READ_ALL)

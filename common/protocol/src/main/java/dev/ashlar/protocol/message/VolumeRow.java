@@ -78,6 +78,11 @@ public record VolumeRow(
     return new VolumeRow(id, name, state, log, content, settings, origin, null, null);
   }
 
+  /** The id by which users tell removed volumes of one name apart. */
+  public String printedId() {
+    return "%012x".formatted(id);
+  }
+
   public VolumeRow withLog(long inode, LogState next) {
     return new VolumeRow(id, name, state, inode, next, settings, origin, removal, transfer);
   }

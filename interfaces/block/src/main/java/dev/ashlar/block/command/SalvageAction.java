@@ -29,7 +29,8 @@ final class SalvageAction {
       throw new UsageException(
           "Snapshots never change; run "
               + ShellWords.command("ashlar volume clone %s NEW", name)
-              + " and salvage the clone");
+              + " and salvage the clone, or save the readable part with "
+              + ShellWords.command("ashlar volume export --skip-errors %s FILE", name));
     }
     long identity = call.volumes().identity(name);
     Confirmation.require(

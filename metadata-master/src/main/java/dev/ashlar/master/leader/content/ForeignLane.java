@@ -1,12 +1,8 @@
 package dev.ashlar.master.leader.content;
 
 import dev.ashlar.master.state.access.VolumeRights;
-import dev.ashlar.master.state.catalog.StoreTable;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.Range;
 import dev.ashlar.protocol.message.StoreCommand.Grant;
@@ -35,16 +31,10 @@ final class ForeignLane {
     volumes =
         rights
             .membersOf(file.store())
-            .filter(volume ->
-                new StoreTable.GrantState(true)
-                    .equals(new StoreTable(t).grants(volume.id(), file.store())))
+            .filter(volume -> rights.hasGrants(volume, file.store()))
             .toList();
     if (volumes.isEmpty()) {
-      throw new Refusal(
-          ErrorCode.PERMISSION,
-          ErrorReason.NOT_GRANTED,
-          "",
-          "The file has the data of another volume, and these credentials have no grant for it");
+      throw VolumeRights.notGranted();
     }
   }
 

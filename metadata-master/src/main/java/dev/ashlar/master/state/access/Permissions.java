@@ -159,7 +159,8 @@ public final class Permissions {
   }
 
   boolean isInScope(InodeRow row) {
-    return anyName(row, name -> grants(name, Mode.READ, true), true);
+    return anyName(row, name -> grants(name, Mode.READ, true), true)
+        || new VolumeRights(t, caller, this).opens(row.attr().inode(), Mode.READ);
   }
 
   /** Whether the caller has the rights of the inode's owner. */

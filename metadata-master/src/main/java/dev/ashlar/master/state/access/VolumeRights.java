@@ -3,7 +3,10 @@ package dev.ashlar.master.state.access;
 import dev.ashlar.master.state.catalog.StoreTable;
 import dev.ashlar.master.state.catalog.VolumeTable;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
@@ -14,6 +17,7 @@ import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeCommand;
 import dev.ashlar.protocol.message.VolumeRow;
 import java.util.Objects;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -147,6 +151,38 @@ public record VolumeRights(Tables t, Caller caller, Permissions permissions) {
             && permissions.allows(id, Permissions.STAT)
         ? file
         : null;
+  }
+
+  /** Whether a volume has all its grants in a store. */
+  public boolean hasGrants(VolumeRow volume, long store) {
+    return new StoreTable(t).grants(volume.id(), store) instanceof StoreTable.GrantState state
+        && state.complete();
+  }
+
+  /**
+   * Refuses if a log needs grants that its volume lacks. Those of the caller's other volumes may
+   * open the same lanes, but for other blocks.
+   */
+  public void requireGrants(long log, long store) {
+    VolumeRow volume = volumes().ofFile(log);
+    if (volume == null || !mayRead(volume) || hasGrants(volume, store)) {
+      return;
+    }
+    StoreTable stores = new StoreTable(t);
+    if (IntStream.of(volumes().content(log).lanes())
+            .mapToObj(lane -> stores.file(store, StoreFileRow.Kind.LANE, lane))
+            .anyMatch(file -> file != null && foreignLane(file.inode()) != null)
+        && membersOf(store).anyMatch(member -> member.id() == volume.id())) {
+      throw notGranted();
+    }
+  }
+
+  public static Refusal notGranted() {
+    return new Refusal(
+        ErrorCode.PERMISSION,
+        ErrorReason.NOT_GRANTED,
+        "",
+        "The file has the data of another volume, and these credentials have no grant for it");
   }
 
   /** Checks a command, and returns it with the owner that the caller may give a new volume. */

@@ -5,6 +5,9 @@ import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeRow;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
+import java.util.OptionalLong;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** The names of the files that make up a volume, and that its credentials therefore cover. */
@@ -32,6 +35,9 @@ public final class VolumeFiles {
   /** Begins the names of the extended attributes in which gateways list their clients. */
   public static final String CLIENTS_ATTRIBUTE_PREFIX = "system.volume.clients.";
 
+  private static final Pattern STORE_FILE =
+      Pattern.compile(Pattern.quote(STORE_PREFIX) + "([0-9a-f]{1,16})-.*");
+
   private VolumeFiles() {}
 
   /** The name of a volume's log. Those of its snapshots add {@code @} and their names. */
@@ -48,6 +54,14 @@ public final class VolumeFiles {
   public static String nameOf(long store, StoreFileRow.Kind kind, long number) {
     return "%s%x-%s-%x"
         .formatted(STORE_PREFIX, store, kind.name().toLowerCase(Locale.ROOT), number);
+  }
+
+  /** The id of the store that has a file of this name. */
+  public static OptionalLong storeOf(String name) {
+    Matcher parts = STORE_FILE.matcher(name);
+    return parts.matches()
+        ? OptionalLong.of(Long.parseUnsignedLong(parts.group(1), 16))
+        : OptionalLong.empty();
   }
 
   /** Whether a value of {@link #WRITER_ATTRIBUTE} names the {@link #CLEANER_PROCESS}. */
