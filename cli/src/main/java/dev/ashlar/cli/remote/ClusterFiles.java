@@ -33,6 +33,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.replication.Trees;
+import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.Closeable;
@@ -268,9 +269,21 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
     fs.guard().named(parent, name, inode).run(steps);
   }
 
+  /** The masters remove a volume only by its own command. */
   @Override
   public void unlink(long parent, String name) throws AshlarException {
-    fs.unlink(parent, name);
+    VolumeRef volume =
+        volumes.isVolumeDirectory(parent) ? VolumeRef.tryParse(name).orElse(null) : null;
+    long log = volume == null || volume.isSnapshot() ? 0 : fs.lookup(parent, name).inode();
+    if (volume != null && log != 0 && new Catalog(fs, RealWorld.INSTANCE).row(log).isPresent()) {
+      volumeService("ashlar rm").remove(volume, log);
+    } else {
+      fs.unlink(parent, name);
+    }
+  }
+
+  private VolumeService volumeService(String process) {
+    return new VolumeService(fs, RealWorld.INSTANCE, process, Duration.ofSeconds(30));
   }
 
   @Override
@@ -393,7 +406,14 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
               + ShellWords.command("ashlar volume snapshot %s", snapshot + "@SNAP")
               + ", and copy that with 'ashlar volume clone'");
     }
-    new VolumeService(fs, RealWorld.INSTANCE, "ashlar cp", Duration.ofSeconds(30))
-        .cloneSnapshot(snapshot, source, VolumeRef.parse(name));
+    if (name.contains("@")) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "A copy cannot become the snapshot "
+              + name
+              + "; make it a volume with "
+              + ShellWords.command("ashlar cp %s /.volumes/NEW", sourcePath));
+    }
+    volumeService("ashlar cp").cloneSnapshot(snapshot, source, VolumeRef.parse(name));
   }
 }

@@ -165,7 +165,7 @@ public final class Copy {
   }
 
   private void leaf(long parent, String path, Attr attr, Place place) throws IOException {
-    if (!volumes.isDirectory(place.parent())) {
+    if (!volumes.isDirectory(place.parent()) || VolumeFiles.isInternal(Paths.name(path))) {
       volumes.requireOutside(parent, path);
     }
     Get.refuseSpecial(attr, path);
@@ -180,17 +180,15 @@ public final class Copy {
       tasks.start(path, () -> tree.symlink(place, files.readlink(attr.inode()), attr.modifiedNs()));
     } else {
       progress.expect(1, attr.size());
-      tasks.start(path, () -> file(path, attr, place));
+      boolean isVolume = volumes.staysAmongVolumes(parent, path, place);
+      tasks.start(path, () -> file(path, attr, place, isVolume));
     }
   }
 
-  private void file(String path, Attr listed, Place place) throws IOException {
-    boolean isVolume =
-        place.path().equals(VolumeFiles.DIRECTORY + "/" + place.name())
-            && Paths.parent(path).contains(VolumeFiles.DIRECTORY);
-    if (isVolume && !VolumeFiles.isInternal(Paths.name(path))) {
+  private void file(String path, Attr listed, Place place, boolean isVolume) throws IOException {
+    if (isVolume) {
       files.cloneVolume(path, listed.inode(), place.name());
-    } else if (!isVolume && !Calls.attempt(() -> cloneFile(listed, place), ErrorCode.NOT_FOUND)) {
+    } else if (!Calls.attempt(() -> cloneFile(listed, place), ErrorCode.NOT_FOUND)) {
       cloneFile(files.resolve(path, !recursive).attr(), place); // replaced since it was listed
     }
     progress.bytes(listed.size());
@@ -270,8 +268,14 @@ public final class Copy {
 
     @Override
     public void entry(TreeWalk.Node entry, RemoteTree.Directory parent) throws IOException {
-      if (!entry.attr().isDirectory()) {
-        leaf(entry.parent(), entry.path(), entry.attr(), place(entry, parent));
+      if (entry.attr().isDirectory()) {
+        return;
+      }
+      Place place = place(entry, parent);
+      // Each clone gets the data of its store with it.
+      if (!VolumeFiles.isInternal(entry.name())
+          || !volumes.staysAmongVolumes(entry.parent(), entry.path(), place)) {
+        leaf(entry.parent(), entry.path(), entry.attr(), place);
       }
     }
 

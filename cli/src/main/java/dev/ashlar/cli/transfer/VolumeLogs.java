@@ -1,9 +1,12 @@
 package dev.ashlar.cli.transfer;
 
 import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteFiles;
+import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import java.io.IOException;
 
 /**
@@ -29,6 +32,13 @@ public final class VolumeLogs {
       directory = files.volumeDirectory();
     }
     return inode != 0 && SnapshotIds.inode(inode) == directory;
+  }
+
+  /** Whether a copy leads into the volume directory, from it or from one that has had its path. */
+  boolean staysAmongVolumes(long parent, String path, Place target) throws AshlarException {
+    return (isDirectory(parent) || (Paths.parent(path) + "/").contains(VolumeFiles.DIRECTORY + "/"))
+        && (isDirectory(target.parent())
+            || target.path().equals(VolumeFiles.DIRECTORY + "/" + target.name()));
   }
 
   /** Refuses a file of a volume. */
