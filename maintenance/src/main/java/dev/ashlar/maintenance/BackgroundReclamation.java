@@ -10,10 +10,12 @@ import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.MonitorRequest.VolumeBacklog;
+import dev.ashlar.protocol.message.WorkShare;
 import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 
 /**
  * Maintains stores and detached volumes, and passes the sizes of all volumes and the work that is
@@ -21,25 +23,29 @@ import java.util.Map;
  */
 public final class BackgroundReclamation implements Job {
   private final ClusterAdmin admin;
+  private final Supplier<WorkShare> shares;
   private final VolumeReclaimer reclaimer;
   private Duration pause = Duration.ofSeconds(2);
   private volatile List<VolumeBacklog> backlogs = List.of();
 
-  public BackgroundReclamation(AshlarFileSystem files) {
+  public BackgroundReclamation(AshlarFileSystem files, Supplier<WorkShare> shares) {
+    this.shares = shares;
     admin = files.admin();
     reclaimer = new VolumeReclaimer(files, RealWorld.INSTANCE);
   }
 
   @Override
   public void run() throws AshlarException {
-    pause = reclaimer.round();
+    WorkShare share = shares.get();
+    pause = reclaimer.roundOf(share);
     backlogs = reclaimer.backlogs();
     var _ =
         admin.monitor(
             new MonitorRequest.ReportVolumes(
                 reclaimer.totals(),
                 reclaimer.unallocatedSsdBytes(),
-                backlogs.stream().limit(MonitorRequest.ReportVolumes.MAX_BACKLOGS).toList()),
+                backlogs.stream().limit(MonitorRequest.ReportVolumes.MAX_BACKLOGS).toList(),
+                share),
             MasterReply.Done.class);
   }
 

@@ -2,6 +2,7 @@ package dev.ashlar.maintenance;
 
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.s3.expiry.LifecycleJob;
+import dev.ashlar.volume.catalog.Catalog;
 
 /** The jobs of a master's maintenance process. */
 public final class Maintenance {
@@ -18,7 +19,8 @@ public final class Maintenance {
                 proceed,
                 () -> worker.assignment().compactionRequests(),
                 settings.compactEvery()));
-    worker.runOnPrimary("volume-cleaner", (files, _) -> new BackgroundReclamation(files));
+    worker.runOnVolumes(
+        Catalog.JOB, (files, _) -> new BackgroundReclamation(files, worker::volumes));
 
     worker.runOnPrimary(
         "snapshot-schedule",

@@ -12,9 +12,11 @@ import dev.ashlar.protocol.internal.job.JobRunner;
 import dev.ashlar.protocol.message.MonitorReply.Assignment;
 import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
+import dev.ashlar.protocol.message.WorkShare;
 import dev.ashlar.protocol.security.Credentials;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +35,8 @@ public final class Worker implements AutoCloseable {
   private static final Duration MASTER_DEADLINE = Duration.ofSeconds(10);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
   private static final long CHECK_IN_MEMORY_BYTES = 16 << 20;
-  private static final Assignment UNASSIGNED = new Assignment(false, 0, 0, 0, false, false, 0);
+  private static final Assignment UNASSIGNED =
+      new Assignment(false, 0, 0, 0, false, false, 0, null);
 
   /**
    * @param master the name of the master
@@ -76,6 +79,21 @@ public final class Worker implements AutoCloseable {
   /** Adds a job that runs in every worker. */
   public void runEverywhere(String name, long memoryBytes, JobFactory factory) {
     add(name, () -> assignment().shares() > 0, memoryBytes, factory);
+  }
+
+  /** Adds a job that runs wherever there is a share of the volumes. */
+  public void runOnVolumes(String name, JobFactory factory) {
+    add(
+        name,
+        () -> assignment().volumes() != null || assignment().primary(),
+        Compactor.MEMORY_BYTES,
+        factory);
+  }
+
+  /** The volumes that this worker maintains now. */
+  public WorkShare volumes() {
+    Assignment now = assignment();
+    return Objects.requireNonNullElse(now.volumes(), new WorkShare(now.primary() ? 0 : -1, 1));
   }
 
   /** Returns no assignment once the last one has expired, as after a pause of this process. */

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.internal.job.JobRunner;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
+import dev.ashlar.protocol.message.WorkShare;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -19,7 +20,6 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the status of background jobs during one term, on the leader, the maintenance processes
@@ -28,11 +28,6 @@ import org.jspecify.annotations.Nullable;
 public final class JobBoard {
   private static final Duration GATEWAY_LIFETIME = Duration.ofMinutes(1);
   private static final Duration MAINTENANCE_ABSENCE = Duration.ofMinutes(1);
-
-  /** Writers depend on this job. Its rounds take seconds, unlike those of other jobs. */
-  private static final String VOLUME_CLEANER = "volume-cleaner";
-
-  private static final Duration MAX_CLEANER_ROUND = Duration.ofMinutes(2);
 
   /** The shares rotate, because a process may reach the leader but not the chunk servers. */
   private static final Duration SHARE_ROTATION = Duration.ofMinutes(5);
@@ -71,13 +66,7 @@ public final class JobBoard {
   /** The last report of a primary, which is shown while all processes are silent. */
   private List<ReportJob> primaryJobs = List.of();
 
-  /**
-   * The primary's last report of the volume cleaner, and for how long its rounds have not risen.
-   */
-  private @Nullable JobStatus cleaner;
-
-  private long cleanerStandstillNs;
-  private long primaryCheckedInNs;
+  private final CleanerShares cleaners = new CleanerShares();
   private long checkedInNs;
   private boolean expectsWorkers;
 
@@ -146,45 +135,26 @@ public final class JobBoard {
     List<ReportJob> jobs =
         worker.jobs().stream().limit(MAX_JOBS_PER_SENDER).map(JobBoard::bounded).toList();
     store(workers, name, jobs);
+    cleaners.checkIn(name, jobs, checkedInNs);
     expire();
     List<String> live = workers.keySet().stream().sorted().toList();
     boolean termIsNew = checkedInNs - startNs < CheckIn.TIMEOUT.toNanos();
     if (!termIsNew && !live.contains(primary)) {
       primary = live.getFirst();
-      cleanerStandstillNs = 0;
     }
     if (name.equals(primary)) {
       primaryJobs = jobs.stream().map(job -> new ReportJob(job.status(), List.of())).toList();
-      watchCleaner(jobs);
-      handOverIfFailing(
-          isCleanerStalled() || jobs.stream().anyMatch(job -> !job.failures().isEmpty()), live);
+
+      handOverIfFailing(jobs.stream().anyMatch(job -> !job.failures().isEmpty()), live);
     }
     long turn = (checkedInNs - startNs) / SHARE_ROTATION.toNanos();
     return new Share(
         name.equals(primary), Math.floorMod(live.indexOf(name) + turn, live.size()), live.size());
   }
 
-  /** The time in which the process was silent does not count, because it may have been paused. */
-  private void watchCleaner(List<ReportJob> jobs) {
-    JobStatus last = cleaner;
-    cleaner =
-        jobs.stream()
-            .map(ReportJob::status)
-            .filter(status -> status.name().equals(VOLUME_CLEANER))
-            .findFirst()
-            .orElse(null);
-    boolean unchanged =
-        last != null
-            && cleaner != null
-            && last.runner().equals(cleaner.runner())
-            && last.rounds() == cleaner.rounds();
-    long elapsedNs = Math.min(checkedInNs - primaryCheckedInNs, CheckIn.TIMEOUT.toNanos());
-    cleanerStandstillNs = unchanged ? cleanerStandstillNs + elapsedNs : 0;
-    primaryCheckedInNs = checkedInNs;
-  }
-
-  private boolean isCleanerStalled() {
-    return cleanerStandstillNs > MAX_CLEANER_ROUND.toNanos();
+  /** The volumes that the process of a master maintains. */
+  public synchronized WorkShare volumesOf(String master) {
+    return cleaners.of(name(master));
   }
 
   /** The jobs may fail everywhere, so the delay doubles until a primary stays healthy that long. */
@@ -199,7 +169,6 @@ public final class JobBoard {
               ? Math.min(2 * handoverDelayNs, MAX_HANDOVER_DELAY.toNanos())
               : MIN_HANDOVER_DELAY.toNanos();
       primaryStateSinceNs = checkedInNs;
-      cleanerStandstillNs = fails ? 0 : cleanerStandstillNs;
     }
   }
 
@@ -259,16 +228,7 @@ public final class JobBoard {
 
   private synchronized List<Problem> stall() {
     expire();
-    return isCleanerStalled() && workers.containsKey(primary)
-        ? List.of(
-            Problem.of(
-                HealthCode.JOB_STALLED,
-                "The %s job of master %s has not finished a round for %d minutes, so the space of volumes with snapshots is not reclaimed"
-                    .formatted(
-                        VOLUME_CLEANER, primary, Duration.ofNanos(cleanerStandstillNs).toMinutes()),
-                "Bring back any hosts and disks that health reports as absent or slow. If there are none, restart master "
-                    + primary))
-        : List.of();
+    return cleaners.stalls();
   }
 
   private synchronized List<Problem> absence() {
@@ -308,6 +268,7 @@ public final class JobBoard {
   private void expire() {
     long nowNs = world.nanoTime();
     workers.values().removeIf(r -> nowNs - r.atNs > CheckIn.TIMEOUT.toNanos());
+    cleaners.retain(workers.keySet());
     gateways.values().removeIf(r -> nowNs - r.atNs > GATEWAY_LIFETIME.toNanos());
     limited.values().removeIf(r -> nowNs - r.atNs > GATEWAY_LIFETIME.toNanos());
   }

@@ -89,7 +89,6 @@ public final class HealthEvaluator {
   private final SingleCopies singleCopies = new SingleCopies();
   private final List<HealthCheck> checks = new CopyOnWriteArrayList<>();
   private volatile BlockedPorts blockedPorts = BlockedPorts.NONE;
-  private volatile MonitorRequest.@Nullable ReportVolumes volumes;
 
   HealthEvaluator(
       Metadata metadata,
@@ -134,8 +133,7 @@ public final class HealthEvaluator {
 
   /** Records the totals of all volumes, whose sizes are not in the metadata. */
   public MasterReply.Done reportVolumes(MonitorRequest.ReportVolumes totals) {
-    volumes = totals;
-    backlogs.report(totals.backlogs());
+    backlogs.report(totals);
     return new MasterReply.Done();
   }
 
@@ -200,7 +198,8 @@ public final class HealthEvaluator {
     blockedPorts.explain(reasons, current);
     MasterReply.Space space = metadata.read(t -> FreeSpace.space(Topology.load(t), view));
     var capacity =
-        new CapacityChecks(space, new SpaceQueries(topology, view).ssds().space(), volumes);
+        new CapacityChecks(
+            space, new SpaceQueries(topology, view).ssds().space(), backlogs.totals());
     boolean disksAreAway =
         topology.disks().keySet().stream()
             .map(disk -> view.disk(disk).health())

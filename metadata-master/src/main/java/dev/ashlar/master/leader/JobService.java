@@ -6,6 +6,7 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.snapshot.Schedules;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;
@@ -29,7 +30,10 @@ public record JobService(Metadata metadata, Leader leader) {
             Narrowing.chunks(topology, t),
             Narrowing.mayUseReserve(topology, leader.view()),
             Schedules.any(t),
-            leader.content().compactionRequests()));
+            leader.content().compactionRequests(),
+            t.level() < FeatureLevel.VOLUME_ROWS
+                ? null
+                : leader.jobs().volumesOf(worker.master())));
   }
 
   public MonitorReply.Backlog backlog() {

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.internal.job.JobRunner;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
+import dev.ashlar.protocol.message.WorkShare;
 import java.lang.reflect.Proxy;
 import java.util.HashMap;
 import java.util.List;
@@ -178,11 +179,30 @@ class JobBoardTest {
     checkInFor(1, running("volume-cleaner", 8));
     assertEquals(List.of(), codes());
 
-    checkInFor(410, running("volume-cleaner", 8));
+    assertEquals(new WorkShare(1, 2), board.volumesOf("m2"));
+
+    checkInFor(125, running("volume-cleaner", 8));
     assertTrue(board.reasons().getFirst().remedy().endsWith("restart master m2"));
-    checkInFor(20, running("volume-cleaner", 8));
-    assertEquals(List.of(), codes());
-    assertTrue(checkIn("m1").primary());
+    assertEquals(WorkShare.ALL, board.volumesOf("m1"));
+    assertEquals(new WorkShare(-1, 1), board.volumesOf("m2"));
+  }
+
+  @Test
+  void volumesStayWithTheirProcessUnlessItCannotReachTheServers() {
+    checkInFor(400, running("compactor", 1));
+    assertEquals(new WorkShare(1, 2), board.volumesOf("m2"));
+
+    checkInFor(
+        1,
+        new ReportJob(
+            running("volume-cleaner", 1).status(),
+            List.of("no server answers"),
+            List.of(ErrorCode.UNAVAILABLE)));
+    checkInFor(890, running("compactor", 1));
+    assertEquals(WorkShare.ALL, board.volumesOf("m1"));
+
+    checkInFor(20, running("compactor", 1));
+    assertEquals(new WorkShare(1, 2), board.volumesOf("m2"));
   }
 
   @Test

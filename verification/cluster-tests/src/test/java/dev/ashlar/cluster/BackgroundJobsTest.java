@@ -29,6 +29,7 @@ import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeRequest;
+import dev.ashlar.protocol.message.WorkShare;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
@@ -261,7 +262,8 @@ class BackgroundJobsTest {
 
     try (Worker worker = InProcessCluster.worker(leader())) {
       worker.runOnPrimary("schedule", (files, _) -> schedules(files));
-      worker.runOnPrimary("cleaner", (files, _) -> new BackgroundReclamation(files));
+      worker.runOnPrimary(
+          "cleaner", (files, _) -> new BackgroundReclamation(files, () -> WorkShare.ALL));
       InProcessCluster.await(
           "health to name both",
           () ->

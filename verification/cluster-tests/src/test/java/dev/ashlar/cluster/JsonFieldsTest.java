@@ -25,6 +25,7 @@ import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.disk.Drive;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.WorkShare;
 import dev.ashlar.torture.Await;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
@@ -199,7 +200,9 @@ class JsonFieldsTest extends DamageFixture {
       monitor.addMaster(master.config(), master);
       // This job reports progress, and counts the volumes for health.
       worker.runEverywhere(
-          "volume-cleaner", 64 << 20, (files, _) -> new BackgroundReclamation(files));
+          "volume-cleaner",
+          64 << 20,
+          (files, _) -> new BackgroundReclamation(files, () -> WorkShare.ALL));
       checkAll("console", "jobs", "health");
     }
   }

@@ -59,28 +59,20 @@ public final class ChangeFeed {
 
   /** The subscription costs nothing before its first {@link Subscription#takeChange}. */
   public Subscription subscribe(Predicate<FileChange> relevant) {
-    return subscribe(relevant, () -> {});
-  }
-
-  /**
-   * @param wake runs after each change, and must not block
-   */
-  public Subscription subscribe(Predicate<FileChange> relevant, Runnable wake) {
-    return new Subscription(relevant, wake);
+    return new Subscription(relevant);
   }
 
   /** One thread takes the changes, and any thread may close it. */
   public final class Subscription implements AutoCloseable {
     private final Predicate<FileChange> relevant;
-    private final Runnable wake;
+
     private final AtomicBoolean changed = new AtomicBoolean(true);
     private long takenNs = world.nanoTime();
 
     /** Guarded by the feed's monitor. */
     private boolean closed;
 
-    private Subscription(Predicate<FileChange> relevant, Runnable wake) {
-      this.wake = wake;
+    private Subscription(Predicate<FileChange> relevant) {
       this.relevant = relevant;
     }
 
@@ -182,7 +174,6 @@ public final class ChangeFeed {
               || (change.kind() != FileChange.Kind.MODIFIED
                   && subscription.relevant.test(change))) {
             subscription.markChanged();
-            subscription.wake.run();
           }
         }
       }

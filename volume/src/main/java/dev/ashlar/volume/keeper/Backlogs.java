@@ -7,6 +7,7 @@ import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.protocol.message.VolumeUse;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -24,14 +25,23 @@ final class Backlogs {
 
   private final LongSupplier clockNs;
 
-  /** The stores whose last round has succeeded. Health reports the failures of the others. */
+  /** The stores whose last round has not failed. Health reports the failures of the others. */
   private final Map<Long, Since> stores = new HashMap<>();
+
+  private final Set<Long> failing = new HashSet<>();
+
+  /**
+   * By volume, since when each listing has had snapshots that wait. A schedule may remove each of
+   * them within a minute.
+   */
+  private final Map<Long, Long> behindSinceNs = new HashMap<>();
 
   Backlogs(LongSupplier clockNs) {
     this.clockNs = clockNs;
   }
 
   void record(long store, VolumeUse.Pressure pressure) {
+    failing.remove(store);
     Since last = stores.get(store);
     if (last == null || last.pressure != pressure) {
       stores.put(store, new Since(pressure, clockNs.getAsLong()));
@@ -40,10 +50,32 @@ final class Backlogs {
 
   void forget(long store) {
     stores.remove(store);
+    failing.add(store);
   }
 
-  void retain(Set<Long> present) {
-    stores.keySet().retainAll(present);
+  /**
+   * Follows a new listing. A store counts from before its first turn, which a busy job may put off
+   * for long.
+   */
+  void update(Inventory inventory, Set<Long> maintained) {
+    stores.keySet().retainAll(maintained);
+    failing.retainAll(maintained);
+    maintained.stream()
+        .filter(store -> !failing.contains(store))
+        .forEach(store ->
+            stores.computeIfAbsent(
+                store, _ -> new Since(VolumeUse.Pressure.NONE, clockNs.getAsLong())));
+    Set<Long> behind =
+        inventory.logs().stream()
+            .filter(Backlogs::waits)
+            .map(Inventory.Log::volumeId)
+            .collect(Collectors.toSet());
+    behindSinceNs.keySet().retainAll(behind);
+    behind.forEach(volume -> behindSinceNs.putIfAbsent(volume, clockNs.getAsLong()));
+  }
+
+  private static boolean waits(Inventory.Log log) {
+    return log.isSnapshot && log.failure == null;
   }
 
   /** The volumes that wait for the job. */
@@ -57,8 +89,7 @@ final class Backlogs {
             .values()
             .forEach(logs -> {
               VolumeReply.Volume volume = logs.getFirst().volume;
-              List<Inventory.Log> waiting =
-                  logs.stream().filter(log -> log.isSnapshot && log.failure == null).toList();
+              List<Inventory.Log> waiting = logs.stream().filter(Backlogs::waits).toList();
               if (state.pressure != VolumeUse.Pressure.NONE || !waiting.isEmpty()) {
                 backlogs.add(
                     new VolumeBacklog(
@@ -67,7 +98,11 @@ final class Backlogs {
                         state.pressure != VolumeUse.Pressure.NONE,
                         state.pressure == VolumeUse.Pressure.OVERLOADED ? ageMs(state.atNs) : 0,
                         waiting.size(),
-                        waiting.stream().mapToLong(log -> ageMs(log.grewNs)).max().orElse(0)));
+                        waiting.isEmpty()
+                            ? 0
+                            : ageMs(
+                                behindSinceNs.getOrDefault(
+                                    volume.row().id(), clockNs.getAsLong()))));
               }
             }));
     return backlogs;

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.message.StoreCommand;
 import dev.ashlar.protocol.message.StoreRow;
 import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.protocol.message.WorkShare;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.engine.FreeSpace;
 import java.time.Duration;
@@ -28,8 +29,7 @@ import org.slf4j.LoggerFactory;
  * The part of the volume-cleaner job that gives a <i>store</i> to each volume with snapshots, and
  * maintains all stores. A store is a set of files that holds each block of a volume, its snapshots
  * and its clones once. The keeper works in rounds of a few seconds, in which the stores take turns
- * at {@link StoreMaintenance}. The cluster runs one keeper, with the rights of a master. For one
- * thread.
+ * at {@link StoreMaintenance}. It needs the rights of a master. For one thread.
  */
 public final class StoreKeeper {
   private static final Logger LOG = LoggerFactory.getLogger(StoreKeeper.class);
@@ -102,7 +102,9 @@ public final class StoreKeeper {
     Map<String, Exception> all = new HashMap<>();
     failures.values().forEach(failure -> all.put(failure.subject, failure.cause));
     for (Inventory.Log log : inventory.logs()) {
-      if (log.failure != null && log.volume.row().state() == VolumeRow.State.LIVE) {
+      if (log.failure != null
+          && inventory.stores().containsKey(log.store())
+          && log.volume.row().state() == VolumeRow.State.LIVE) {
         all.put("volume " + log.name, log.failure);
       }
     }
@@ -122,10 +124,13 @@ public final class StoreKeeper {
   }
 
   /** Works for a few seconds, and returns whether there is more to do soon. */
-  public boolean round(List<VolumeReply.Volume> volumes, List<VolumeReply.Store> stores)
+  public boolean round(
+      List<VolumeReply.Volume> volumes, List<VolumeReply.Store> all, WorkShare share)
       throws AshlarException {
+    List<VolumeReply.Store> stores =
+        all.stream().filter(store -> share.includes(store.row().id())).toList();
     inventory.update(volumes, stores);
-    boolean more = createStores();
+    boolean more = createStores(share);
     Set<Long> maintained = new LinkedHashSet<>();
     for (VolumeReply.Store store : stores) {
       StoreRow.State state = store.row().state();
@@ -146,7 +151,7 @@ public final class StoreKeeper {
     }
     failures.keySet().retainAll(maintained);
     races.keySet().retainAll(maintained);
-    backlogs.retain(maintained);
+    backlogs.update(inventory, maintained);
     maintained.forEach(id ->
         families.computeIfAbsent(id, _ -> new StoreMaintenance(id, inventory, cluster, deletions)));
 
@@ -158,10 +163,10 @@ public final class StoreKeeper {
   }
 
   /** Gives a store to each volume whose snapshot needs one. Returns whether there was any. */
-  private boolean createStores() throws AshlarException {
+  private boolean createStores(WorkShare share) throws AshlarException {
     List<VolumeRow> volumes =
         inventory.logsOf(0).stream()
-            .filter(log -> log.isSnapshot)
+            .filter(log -> log.isSnapshot && share.includes(log.volumeId()))
             .map(log -> log.volume.row())
             .distinct()
             .toList();
@@ -221,7 +226,7 @@ public final class StoreKeeper {
     families.values().forEach(StoreMaintenance::abort);
     families.clear();
     failures.clear();
-    backlogs.retain(Set.of());
     inventory.update(List.of(), List.of());
+    backlogs.update(inventory, Set.of());
   }
 }

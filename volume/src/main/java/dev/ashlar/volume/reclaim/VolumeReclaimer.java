@@ -14,6 +14,7 @@ import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.MonitorRequest.VolumeBacklog;
 import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.protocol.message.WorkShare;
 import dev.ashlar.volume.attachment.Leases;
 import dev.ashlar.volume.attachment.SharedLog;
 import dev.ashlar.volume.catalog.Catalog;
@@ -43,7 +44,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Maintains the stores of snapshots, reclaims the garbage of detached volumes, and defragments
- * them. The cluster runs one. For one thread.
+ * them. Each maintenance process runs one, for its share of the volumes. For one thread.
  *
  * <p>It takes a lease only if there is work, and only for a slice of time. Every other writer
  * breaks that lease.
@@ -71,7 +72,7 @@ public final class VolumeReclaimer {
   private final Leases leases;
   private final VolumeCensus census;
   private final StoreKeeper stores;
-  private final Conversion conversion;
+  private Conversion conversion;
 
   // By inode.
   private final Map<Long, Inputs> clean = new HashMap<>();
@@ -131,11 +132,16 @@ public final class VolumeReclaimer {
     return failures;
   }
 
+  /** A round for all volumes. */
+  public Duration round() throws AshlarException {
+    return roundOf(WorkShare.ALL);
+  }
+
   /**
    * Works for a few seconds, or for one rewrite of fragments, and returns how long to pause before
    * the next round.
    */
-  public Duration round() throws AshlarException {
+  public Duration roundOf(WorkShare share) throws AshlarException {
     VolumeReply.Page page = catalog.rows();
     VolumeReply.Directory directory = page.directory();
     boolean hasFiles =
@@ -145,7 +151,9 @@ public final class VolumeReclaimer {
       census.update(
           catalog.entries("").stream()
               .filter(entry ->
-                  entry.attr().nodeType() == NodeType.FILE && SnapshotNames.isValid(entry.name()))
+                  entry.attr().nodeType() == NodeType.FILE
+                      && SnapshotNames.isValid(entry.name())
+                      && share.includes(entry.attr().inode()))
               .map(entry ->
                   new VolumeCensus.Listed(new VolumeRef(entry.name(), ""), entry.attr(), null))
               .toList());
@@ -153,18 +161,36 @@ public final class VolumeReclaimer {
       return IDLE_PAUSE;
     }
     List<VolumeReply.Store> storeRows = catalog.stores();
-    if (directory != null && conversion.round(directory, storeRows)) {
+    if (!share.isFirst()) {
+      conversion = new Conversion(catalog);
+    } else if (directory != null && conversion.round(directory, storeRows)) {
       return Duration.ZERO;
     }
-    census.update(
+    // A volume goes with its store, whose keeper gives it new bases.
+    List<VolumeReply.Volume> own =
         page.volumes().stream()
+            .filter(volume ->
+                share.includes(
+                    volume.row().content().newest().store() != 0
+                        ? volume.row().content().newest().store()
+                        : volume.row().id()))
+            .toList();
+    census.update(
+        own.stream()
             .filter(volume -> volume.row().state() == VolumeRow.State.LIVE)
             .map(
                 volume -> new VolumeCensus.Listed(VolumeRef.of(volume.row()), volume.log(), volume))
             .toList());
-    new Expiry(catalog).run(page.volumes());
-    boolean busy = stores.round(page.volumes(), storeRows);
+    new Expiry(catalog).run(own);
+    boolean busy = stores.round(page.volumes(), storeRows, share);
+    busy |= cleanDetached();
+    return busy
+        ? BUSY_PAUSE
+        : IDLE_PAUSE.plus(IDLE_PAUSE_PER_VOLUME.multipliedBy(page.volumes().size()));
+  }
 
+  /** Returns whether there is more to do soon. */
+  private boolean cleanDetached() throws AshlarException {
     var inodes = census.entries().stream().map(e -> e.file.inode()).collect(Collectors.toSet());
     clean.keySet().retainAll(inodes);
     dueNs.keySet().retainAll(inodes);
@@ -177,12 +203,12 @@ public final class VolumeReclaimer {
             .sorted(Comparator.comparingLong(entry -> dueIn(entry, now)))
             .toList();
     degraded = !candidates.isEmpty() && catalog.redundancy.isDegraded();
-
     Deadline deadline = new Deadline(world, MAX_ROUND);
+    boolean busy = false;
     for (VolumeCensus.Entry entry : candidates) {
       busy |= deadline.expired() || visit(entry);
     }
-    return busy ? BUSY_PAUSE : IDLE_PAUSE.plus(IDLE_PAUSE_PER_VOLUME.multipliedBy(inodes.size()));
+    return busy;
   }
 
   private long dueIn(VolumeCensus.Entry entry, long now) {

@@ -50,6 +50,7 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
    * @param narrowChunks the chunks with a narrow code that await re-encoding
    * @param reencodeInReserve whether that may use the disks' reserve
    * @param compactionRequests changes when a client has begun to wait for compaction
+   * @param volumes null if the primary maintains them all
    */
   @Tag(4199)
   record Assignment(
@@ -59,7 +60,8 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
       long narrowChunks,
       boolean reencodeInReserve,
       boolean hasSchedules,
-      long compactionRequests)
+      long compactionRequests,
+      @Nullable WorkShare volumes)
       implements MonitorReply {}
 
   /** For Ashlar's own commands. */

@@ -6,6 +6,7 @@ import dev.ashlar.protocol.internal.capacity.HistoryPeriod;
 import dev.ashlar.protocol.internal.process.ClientProcess;
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Requests that report or query traffic and background jobs, for health and the web console. */
 public sealed interface MonitorRequest extends MasterRequest.Monitor {
@@ -96,11 +97,15 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * MasterReply.Done}.
    *
    * @param backlogs at most {@link #MAX_BACKLOGS}, the longest delays first
+   * @param share the volumes that it counts; null for all
    */
   @Tag(4200)
   @Needs(Privilege.MASTER)
   record ReportVolumes(
-      HealthReport.Provisioning totals, long unallocatedSsdBytes, List<VolumeBacklog> backlogs)
+      HealthReport.Provisioning totals,
+      long unallocatedSsdBytes,
+      List<VolumeBacklog> backlogs,
+      @Nullable WorkShare share)
       implements MonitorRequest {
     public static final int MAX_BACKLOGS = 100;
   }
@@ -112,7 +117,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * @param reclaiming whether its writes wait for the job if the cluster is full
    * @param slowedMs for how long its writes have been slowed, or 0
    * @param unabsorbedSnapshots its snapshots that wait for the job
-   * @param unabsorbedMs for how long the job has known the oldest of them
+   * @param unabsorbedMs for how long it has had such snapshots without a break
    */
   record VolumeBacklog(
       String volume,
