@@ -4,6 +4,7 @@ import dev.ashlar.master.state.access.VolumeRights;
 import dev.ashlar.master.state.catalog.AttachmentTable;
 import dev.ashlar.master.state.catalog.StoreTable;
 import dev.ashlar.master.state.catalog.VolumeTable;
+import dev.ashlar.master.state.cluster.HistoryTable;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -162,7 +163,8 @@ public final class VolumeQueries {
         index == null ? 0 : attr(index.inode()).version(),
         attachmentsOf(row.id()),
         attachments.fences(row.id()),
-        describe(snapshots));
+        describe(snapshots),
+        new HistoryTable(t).recovery().firstChunk());
   }
 
   private VolumeRow withPresentOrigin(VolumeRow clone) {

@@ -285,6 +285,8 @@ public final class Declarations {
           footprint(permit).unlimitedOnly();
       case AttachmentCommand.FenceVolume m ->
           NONE.permittedBy(guard -> guard.volumes().requireWrite(m.volume()));
+      case AttachmentCommand.AbandonAttachment m ->
+          NONE.permittedBy(guard -> guard.volumes().requireWrite(m.volume()));
       case AttachmentCommand.Unfence m ->
           NONE.permittedBy(guard -> guard.volumes().requireWrite(m.volume()));
       // Each acts only on the sender's own attachments or volumes.

@@ -1,6 +1,7 @@
 package dev.ashlar.volume.attachment;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.internal.errors.Calls;
@@ -43,6 +44,17 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
   /** Whether another process has taken over. Every operation then fails with LEASE_LOST. */
   public boolean isFenced() {
     return writing != null && writing.log.isFenced();
+  }
+
+  /** Asks the masters, and takes an expired lease again. */
+  public boolean keepsLease() throws AshlarException {
+    return writing != null
+        && Calls.attempt(() -> writing.log.confirmLease(0), ErrorCode.LEASE_LOST);
+  }
+
+  /** How much of its log a writer has made durable; 0 for a reader. */
+  public long durableLogBytes() {
+    return writing == null ? 0 : writing.log.size();
   }
 
   /** After a loss, how a read-only volume differs from its last acknowledged state. */

@@ -48,6 +48,7 @@ final class FollowingVolume {
   private final VolumeConfig config;
   private final StoreAccess access;
   private final Bases bases;
+  private final SeenLog seen;
 
   /** Held while asking the leader. Taken before {@code viewLock}. */
   private final ReentrantLock refreshLock = new ReentrantLock();
@@ -67,6 +68,9 @@ final class FollowingVolume {
 
   /** Guarded by {@code refreshLock}. */
   private long nextLeaseNs;
+
+  /** When the last refresh ended. Guarded by {@code refreshLock}. */
+  private long refreshedNs;
 
   private volatile long lastUsedNs;
   private volatile @Nullable View view;
@@ -115,7 +119,8 @@ final class FollowingVolume {
     }
   }
 
-  FollowingVolume(Catalog catalog, StoreAccess access, LongSupplier memoryBytes) {
+  FollowingVolume(Catalog catalog, StoreAccess access, LongSupplier memoryBytes, SeenLog seen) {
+    this.seen = seen;
     this.access = access;
     bases = new Bases(access, false);
     inode = access.log();
@@ -189,9 +194,10 @@ final class FollowingVolume {
       if (current == null || lastRefresh <= refreshesBeforeQuery) {
         long refresh = refreshesStarted.incrementAndGet();
         logUnchanged = current != null && isLatest(current.log.pinned.reader().attr().version());
-        if (current == null || !logUnchanged) {
+        if (current == null || !logUnchanged || isTooOld()) {
           current = advance();
         }
+        refreshedNs = world.nanoTime();
         lastRefresh = refresh;
       }
       viewLock.readLock().lock();
@@ -215,8 +221,22 @@ final class FollowingVolume {
     return fs.getattr(inode).version() == version;
   }
 
+  /**
+   * After a recovery of the masters, a log can have other data at the same offsets and versions.
+   */
+  private boolean isTooOld() {
+    return world.nanoTime() - refreshedNs > IDLE_NS;
+  }
+
   private View advance() throws AshlarException {
+    long seenBytes = seen.bytes();
     PinnedLog newest = PinnedLog.open(access);
+    try {
+      seen.advance(seenBytes, newest.reader().size());
+    } catch (AshlarException e) {
+      newest.close();
+      throw e;
+    }
     Lock lock = viewLock.writeLock();
     lock.lock();
     View old = view;
@@ -228,7 +248,7 @@ final class FollowingVolume {
         old.log.pinned.close();
         old.log.pinned = newest;
         // An empty file only stands for a log, which its first writer need not continue.
-        if (oldBytes > 0 && (newest.size() == oldBytes || old.volume.catchUp())) {
+        if (oldBytes > 0 && !isTooOld() && (newest.size() == oldBytes || old.volume.catchUp())) {
           view = old;
           return old;
         }

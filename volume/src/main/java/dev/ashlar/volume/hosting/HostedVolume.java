@@ -61,6 +61,7 @@ final class HostedVolume {
   private final VolumeMemory.Share memory;
   private final CompletableFuture<String> revoked = new CompletableFuture<>();
   private final List<AttachmentRow.Connection> connections = new CopyOnWriteArrayList<>();
+  private final AtomicBoolean watching = new AtomicBoolean();
 
   /** Keeps an older list of connections from overtaking a newer one. */
   private final ReentrantLock publishing = new ReentrantLock();
@@ -120,6 +121,10 @@ final class HostedVolume {
     try {
       // A read-only cluster stores no attachment, and refuses every write itself.
       Calls.attempt(() -> publish(opened), ErrorCode.PERMISSION);
+      // Not earlier, because a mapping's attachment names its previous gateway until then.
+      if (!watching.getAndSet(true)) {
+        attacher.catalog().world.startLight("volume-watch-" + name, () -> watch(opened));
+      }
       if (opened.shared != null) {
         opened.shared.refresh();
       }
@@ -153,8 +158,6 @@ final class HostedVolume {
       opened = new Parts(attachment, fixed, null, fixed);
     }
     parts = opened;
-    Parts watched = opened;
-    attacher.catalog().world.startLight("volume-watch-" + name, () -> watch(watched));
     return opened;
   }
 
@@ -179,10 +182,10 @@ final class HostedVolume {
           if (watched.fixed != null) {
             watched.fixed.releaseMemory(); // its share shrinks when other volumes are opened
           }
+          publishClients(); // only now, because it vouches for the volume after a recovery
         } catch (AshlarException e) {
           LOG.debug("Cannot check whether {} was detached: {}", name, e.getMessage());
         }
-        publishClients();
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -19,6 +19,7 @@ import dev.ashlar.volume.lease.Attachment;
 import dev.ashlar.volume.lease.LeaseSource;
 import dev.ashlar.volume.lease.LeasedLog;
 import java.nio.ByteBuffer;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
@@ -49,6 +50,7 @@ final class SharedVolume implements BlockDevice {
   private final Attachment attachment;
   private final AttachmentRow.Terms terms;
   private final PauseDetector pauses;
+  private final SeenLog seen;
   private final FollowingVolume follower;
   private final CompletableFuture<String> revoked;
 
@@ -65,6 +67,9 @@ final class SharedVolume implements BlockDevice {
 
   /** The latest lease of the log, as of the last check that no pause had preceded. */
   private volatile long seenLeaseEpoch;
+
+  /** The masters' timeline in which the log was last known to have lost nothing. */
+  private volatile OptionalLong timeline = OptionalLong.empty();
 
   /** Guarded by {@code transition}. */
   private int writingClients;
@@ -94,9 +99,10 @@ final class SharedVolume implements BlockDevice {
     this.terms = terms;
     this.revoked = revoked;
     this.pauses = pauses;
+    seen = new SeenLog(attachment, revoked);
     follower =
         new FollowingVolume(
-            attacher.catalog(), attacher.catalog().access(name, inode), memoryBytes);
+            attacher.catalog(), attacher.catalog().access(name, inode), memoryBytes, seen);
   }
 
   private boolean takesTurns() {
@@ -138,7 +144,6 @@ final class SharedVolume implements BlockDevice {
   }
 
   private <T> T query(Query<T> query) throws AshlarException {
-
     return attacher.retry().call(() -> queryOnce(query));
   }
 
@@ -254,8 +259,15 @@ final class SharedVolume implements BlockDevice {
         revoked.complete("it was written while this gateway stood still");
         requireNotRevoked();
       }
+      long seenBytes = seen.bytes();
       LeasedLog log =
           LeasedLog.acquire(attacher.catalog(), name, attachment, AttachmentCommand.Purpose.WRITE);
+      try {
+        seen.advance(seenBytes, log.size());
+      } catch (AshlarException e) {
+        log.close();
+        throw e;
+      }
       follower.release();
       AttachedVolume attached = attacher.attach(name, log, memoryBytes);
       writer = attached;
@@ -269,11 +281,33 @@ final class SharedVolume implements BlockDevice {
 
   private Attachment.Standing requireAttached() throws AshlarException {
     Attachment.Standing standing = attachment.standing();
+    if (standing.timeline().isPresent()) {
+      boolean recovered = timeline.isPresent() && !standing.timeline().equals(timeline);
+      // Older metadata may lack the attachment, also before it is accepted as a new timeline.
+      if (recovered || standing.ended() != null) {
+        requireNothingLost(recovered);
+      }
+      timeline = standing.timeline();
+    }
     if (standing.ended() instanceof String cause) {
       revoked.complete(cause);
     }
     requireNotRevoked();
     return standing;
+  }
+
+  /** The length of the log proves nothing if another writer has had it since a recovery. */
+  private void requireNothingLost(boolean recovered) throws AshlarException {
+    requireNotRevoked();
+    AttachedVolume current = writer;
+    if (current != null) {
+      if (recovered && !current.keepsLease() && current.equals(writer)) {
+        throw seen.abandon();
+      }
+      seen.note(current.durableLogBytes());
+    }
+    long seenBytes = seen.bytes();
+    seen.advance(seenBytes, attacher.catalog().fs.getattr(inode).size());
   }
 
   /**
@@ -303,6 +337,7 @@ final class SharedVolume implements BlockDevice {
 
   private synchronized void stopWriting(AttachedVolume current) {
     size = current.size();
+    seen.note(current.durableLogBytes());
     writer = null;
     pollsAgain = true; // to take over a pending resize
   }
@@ -339,7 +374,7 @@ final class SharedVolume implements BlockDevice {
     follower.releaseIfIdle();
     AttachedVolume current = writer;
     boolean replaced = current != null && wasReplaced(current);
-    if (!pollsAgain && !changed.getAsBoolean()) {
+    if (!pollsAgain && !attachment.hasLapsed() && !changed.getAsBoolean()) {
       return;
     }
     pollsAgain = false;

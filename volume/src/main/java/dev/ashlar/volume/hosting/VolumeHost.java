@@ -171,13 +171,18 @@ public final class VolumeHost {
       Client client,
       Calls.Call<Attachment, AshlarException> attach)
       throws AshlarException {
-    HostedVolume volume =
-        join(key, () -> new HostedVolume(gateway, attacher, name, log, terms, attach));
-    try {
-      return volume.connect(client, byClient -> leave(key, volume, byClient));
-    } catch (AshlarException | RuntimeException e) {
-      leave(key, volume, false);
-      throw e;
+    for (boolean first = true; ; first = false) {
+      HostedVolume volume =
+          join(key, () -> new HostedVolume(gateway, attacher, name, log, terms, attach));
+      try {
+        return volume.connect(client, byClient -> leave(key, volume, byClient));
+      } catch (AshlarException | RuntimeException e) {
+        leave(key, volume, false);
+        // The attachment of the client's earlier connections may have ended unnoticed.
+        if (!first || !volume.isRevoked() || terms.mapping()) {
+          throw e;
+        }
+      }
     }
   }
 

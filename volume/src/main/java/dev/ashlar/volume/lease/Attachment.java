@@ -3,6 +3,7 @@ package dev.ashlar.volume.lease;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.AttachmentRow;
 import java.util.List;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /** The use of a volume or a snapshot by one client, as the cluster knows it. Thread-safe. */
@@ -13,10 +14,16 @@ public interface Attachment extends LeaseSource {
    * @param ended why it can no longer be served; null while it can
    * @param wanted whether another attachment waits for its turn to write
    * @param leaseEpoch that of the latest lease of the log
+   * @param timeline changes with each recovery of the masters; empty if the log has no row
    */
-  record Standing(@Nullable String ended, boolean wanted, long leaseEpoch, long requestedBytes) {
+  record Standing(
+      @Nullable String ended,
+      boolean wanted,
+      long leaseEpoch,
+      long requestedBytes,
+      OptionalLong timeline) {
     public static Standing endedBy(String cause) {
-      return new Standing(cause, false, 0, 0);
+      return new Standing(cause, false, 0, 0, OptionalLong.empty());
     }
   }
 
@@ -28,6 +35,16 @@ public interface Attachment extends LeaseSource {
 
   /** Asks the masters. For an attachment that may write. */
   Standing standing() throws AshlarException;
+
+  /** Whether the next {@link #publish} must restore its presence. It sends nothing. */
+  default boolean hasLapsed() {
+    return false;
+  }
+
+  /**
+   * Ends it for good, and fences its clients, because the log has lost writes that they know of.
+   */
+  default void abandon() throws AshlarException {}
 
   /** Counts the requests to end a mapping if nothing uses its device. */
   long recalls() throws AshlarException;

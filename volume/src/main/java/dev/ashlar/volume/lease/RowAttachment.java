@@ -13,6 +13,7 @@ import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.volume.catalog.Catalog;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
@@ -162,13 +163,35 @@ public final class RowAttachment implements Attachment {
     }
     Optional<AttachmentRow> own =
         find(volume.attachments(), known).filter(row -> row.gateway().token() == token);
-    return known != 0 && own.isEmpty()
-        ? Standing.endedBy("another client has taken it over, or it was detached by force")
-        : new Standing(
-            null,
-            own.filter(AttachmentRow::wanted).isPresent(),
-            volume.use().lease().epoch(),
-            volume.row().settings().requestedBytes());
+    return new Standing(
+        known != 0 && own.isEmpty()
+            ? "another client has taken it over, or it was detached by force"
+            : null,
+        own.filter(AttachmentRow::wanted).isPresent(),
+        volume.use().lease().epoch(),
+        volume.row().settings().requestedBytes(),
+        OptionalLong.of(volume.timeline()));
+  }
+
+  @Override
+  public boolean hasLapsed() {
+    return !presence.isHeld();
+  }
+
+  @Override
+  public void abandon() throws AshlarException {
+    publishing.lock();
+    try {
+      List<String> clients =
+          connections.stream()
+              .map(AttachmentRow.Connection::client)
+              .filter(client -> !client.isEmpty())
+              .distinct()
+              .toList();
+      catalog.run(new AttachmentCommand.AbandonAttachment(subject, log, id, clients));
+    } finally {
+      publishing.unlock();
+    }
   }
 
   private static Optional<AttachmentRow> find(List<VolumeReply.Attachment> all, long id) {

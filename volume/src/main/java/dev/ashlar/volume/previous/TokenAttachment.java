@@ -21,6 +21,7 @@ import dev.ashlar.volume.migration.OldAttributes;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -197,7 +198,11 @@ public final class TokenAttachment implements Attachment {
     boolean wanted =
         terms.mode() == AttachmentRow.Mode.SHARED && log.get(LogAttributes.WANTED).isPresent();
     return new Standing(
-        null, wanted, 0, new OldAttributes(catalog.fs, log.inode()).settings().requestedBytes());
+        null,
+        wanted,
+        0,
+        new OldAttributes(catalog.fs, log.inode()).settings().requestedBytes(),
+        OptionalLong.empty());
   }
 
   @Override

@@ -28,7 +28,7 @@ public sealed interface AttachmentCommand extends Command.Extension {
    * MasterReply.Done}.
    *
    * @param resumes whether the gateway takes the attachment over; otherwise it must have the same
-   *     token
+   *     token. That ends an attachment from before a recovery of the masters
    * @param leaves whether the client has ended its writing in an orderly way
    */
   @Tag(8721)
@@ -106,4 +106,13 @@ public sealed interface AttachmentCommand extends Command.Extension {
   @Tag(8726)
   @Needs(Privilege.READ_FILES)
   record RequestGrants(long store) implements AttachmentCommand {}
+
+  /**
+   * Ends an attachment, if it still exists, and fences its clients, because the log has lost writes
+   * that they know of. Answered by {@link MasterReply.Done}.
+   */
+  @Tag(8727)
+  @Needs(Privilege.WRITE_FILES)
+  record AbandonAttachment(long volume, long log, long id, List<String> clients)
+      implements AttachmentCommand {}
 }

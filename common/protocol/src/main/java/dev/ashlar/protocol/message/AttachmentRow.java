@@ -11,6 +11,7 @@ import java.util.List;
  * @param holder the name of the credentials that made it; empty in a cluster without any
  * @param recalls counts the requests to end a mapping if nothing uses its device
  * @param wanted whether another shared attachment waits for the lease
+ * @param timeline the {@link VolumeReply.Volume#timeline} when its gateway last stored it
  */
 public record AttachmentRow(
     long id,
@@ -20,7 +21,8 @@ public record AttachmentRow(
     Gateway gateway,
     List<Connection> connections,
     long recalls,
-    boolean wanted) {
+    boolean wanted,
+    long timeline) {
   public static final int MAX_CONNECTIONS = 256;
 
   /** The order is the stored format: append only. */
@@ -83,15 +85,18 @@ public record AttachmentRow(
         .toList();
   }
 
-  public AttachmentRow servedBy(Gateway next, List<Connection> present) {
-    return new AttachmentRow(id, subject, terms, holder, next, present, recalls, wanted);
+  public AttachmentRow servedBy(Gateway next, List<Connection> present, long presentTimeline) {
+    return new AttachmentRow(
+        id, subject, terms, holder, next, present, recalls, wanted, presentTimeline);
   }
 
   public AttachmentRow recalled() {
-    return new AttachmentRow(id, subject, terms, holder, gateway, connections, recalls + 1, wanted);
+    return new AttachmentRow(
+        id, subject, terms, holder, gateway, connections, recalls + 1, wanted, timeline);
   }
 
   public AttachmentRow withWanted(boolean next) {
-    return new AttachmentRow(id, subject, terms, holder, gateway, connections, recalls, next);
+    return new AttachmentRow(
+        id, subject, terms, holder, gateway, connections, recalls, next, timeline);
   }
 }

@@ -23,6 +23,7 @@ public sealed interface VolumeReply extends MasterReply.Volumes {
    * @param frozenBytes the length of the longest frozen copy of the log
    * @param storeVersion changes whenever the job commits to its store
    * @param snapshots those that the query has selected
+   * @param timeline changes with each recovery of the masters
    */
   record Volume(
       VolumeRow row,
@@ -33,7 +34,8 @@ public sealed interface VolumeReply extends MasterReply.Volumes {
       long storeVersion,
       List<Attachment> attachments,
       List<AttachmentRow.Fence> fences,
-      List<Snapshot> snapshots) {}
+      List<Snapshot> snapshots,
+      long timeline) {}
 
   /**
    * @param epochs all on which a log builds or is about to build

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.catalog.AttachmentTable;
 import dev.ashlar.master.state.catalog.RowWriter;
 import dev.ashlar.master.state.catalog.StoreTable;
 import dev.ashlar.master.state.catalog.VolumeTable;
+import dev.ashlar.master.state.cluster.HistoryTable;
 import dev.ashlar.master.state.content.WriteAdmission;
 import dev.ashlar.master.state.file.DirectoryEntries;
 import dev.ashlar.master.state.file.LeaseTable;
@@ -45,6 +46,7 @@ public record AttachmentCommands(Changes c, DirectoryEntries names, long client)
       case AttachmentCommand.UpdateAttachment m -> update(m);
       case AttachmentCommand.LeaseVolume m -> lease(m);
       case AttachmentCommand.FenceVolume m -> fence(m);
+      case AttachmentCommand.AbandonAttachment m -> abandon(m);
       case AttachmentCommand.Unfence m -> unfence(m);
       case AttachmentCommand.RecallMappings m -> recall(m.subject());
       case AttachmentCommand.RequestGrants m -> requestGrants(m.store());
@@ -64,6 +66,10 @@ public record AttachmentCommands(Changes c, DirectoryEntries names, long client)
     return caller == null ? "" : caller.name();
   }
 
+  private long timeline() {
+    return new HistoryTable(c).recovery().firstChunk();
+  }
+
   private @Nullable VolumeRights limits(Tables t) {
     Caller caller = c.caller();
     return caller == null || !caller.isRestricted() ? null : new VolumeRights(t, caller);
@@ -80,7 +86,8 @@ public record AttachmentCommands(Changes c, DirectoryEntries names, long client)
             m.gateway(),
             m.connections(),
             0,
-            false);
+            false,
+            timeline());
     if (m.terms().writes()) {
       admit(volumes().require(m.subject(), m.log(), VolumeRow.State.LIVE), row);
     } else if (m.subject() != m.log()) {
@@ -180,6 +187,11 @@ public record AttachmentCommands(Changes c, DirectoryEntries names, long client)
       throw ended();
     }
     requireValid(m.gateway(), m.connections());
+    if (m.resumes() && row.timeline() != timeline()) {
+      // Only the earlier gateway could tell whether the recovery has lost writes.
+      c.delete(Table.ATTACHMENTS.key(row.subject(), row.id()));
+      return ended().reply();
+    }
     VolumeRow volume = volumes().find(m.subject());
     if (m.leaves() && volume != null && row.terms().writes()) {
       VolumeUse use = volumes().use(volume.id());
@@ -196,7 +208,7 @@ public record AttachmentCommands(Changes c, DirectoryEntries names, long client)
     if (m.connections().isEmpty() && !(row.terms().mapping() && row.terms().writes())) {
       c.delete(Table.ATTACHMENTS.key(row.subject(), row.id()));
     } else {
-      store(row.servedBy(m.gateway(), m.connections()));
+      store(row.servedBy(m.gateway(), m.connections(), timeline()));
     }
     return new MasterReply.Done();
   }
@@ -285,6 +297,13 @@ public record AttachmentCommands(Changes c, DirectoryEntries names, long client)
       var _ = new Namespace(c, names).unlink(permit);
     }
     return new VolumeReply.Fences(m.onlyPermitted() ? List.of() : writers.fenceAll());
+  }
+
+  private Message abandon(AttachmentCommand.AbandonAttachment m) {
+    m.clients().forEach(AttachmentCommands::requireShort);
+    new Writers(c, names, volumes().require(m.volume(), m.log(), VolumeRow.State.LIVE))
+        .abandon(m.id(), m.clients());
+    return new MasterReply.Done();
   }
 
   private Message unfence(AttachmentCommand.Unfence m) {

@@ -131,7 +131,10 @@ final class Writers {
   Refusal inUse(AttachmentRow by) {
     String host = attachments.hostOf(by.gateway().clientLease());
     return inUse(
-        by.gateway().process() + (host.isEmpty() ? "" : " on " + host), by.terms().mapping());
+        by.gateway().process()
+            + (host.isEmpty() ? "" : " on " + host)
+            + by.clients().stream().findFirst().map(" for the client "::concat).orElse(""),
+        by.terms().mapping());
   }
 
   private Refusal inUse(String user, boolean mapped) {
@@ -198,7 +201,9 @@ final class Writers {
                     || (leaseHolder() instanceof AttachmentRow holder && holder.terms().mapping())
                 ? writers
                 : all.stream()
-                    .filter(attachments::isPresent)
+                    .filter(row ->
+                        attachments.isPresent(row)
+                            || row.terms().mode() == AttachmentRow.Mode.SHARED)
                     .flatMap(row -> row.clients().stream())
                     .distinct()
                     .toList());
@@ -218,6 +223,20 @@ final class Writers {
       }
     }
     new RowWriter(c).notifyWatchers(volume.log());
+  }
+
+  /** Ends an attachment, which may be gone already, and fences its clients. */
+  void abandon(long attachment, List<String> clients) {
+    VolumeUse use = use();
+    if (attachment != 0 && use.writer().attachment() == attachment) {
+      if (isLeasedForWriting()) {
+        endLease();
+      }
+      use = use.with(VolumeUse.Writer.NONE);
+    }
+    c.delete(Table.ATTACHMENTS.key(volume.id(), attachment));
+    var _ = fence(clients);
+    new RowWriter(c).put(volume, use);
   }
 
   private void end(AttachmentRow row) {
