@@ -16,9 +16,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileWriter;
-import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.csi.v1.CapacityRange;
 import dev.ashlar.csi.v1.CapacityRequest;
@@ -31,14 +29,17 @@ import dev.ashlar.linux.Programs;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.testing.ProcessCluster;
 import dev.ashlar.torture.Await;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.hosting.Attachments;
+import dev.ashlar.volume.hosting.Client;
 import dev.ashlar.volume.hosting.VolumeConnection;
 import dev.ashlar.volume.hosting.VolumeHost;
+import dev.ashlar.volume.lease.LeasedLog;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.InputStream;
@@ -211,7 +212,7 @@ class ControllerTest {
     VolumeRef name = Id.parse(id).orElseThrow().volumeName();
     VolumeHost gateway =
         new VolumeHost(new BlockStorage(fs).volumes(), VolumeConfig.DEFAULT_MEMORY_BYTES, true);
-    try (VolumeConnection _ = gateway.connect(name, false, "a guest")) {
+    try (VolumeConnection _ = gateway.connect(name, false, new Client("guest", "guest:1"))) {
       fails(Status.Code.FAILED_PRECONDITION, () -> csi.delete(id));
     }
     try (var _ =
@@ -243,20 +244,20 @@ class ControllerTest {
     csi.detach(id, "a");
     var _ = attachments.attach("b", Attachments.Access.EXCLUSIVE);
     long inode = fs.resolve(pathOf(id)).attr().inode();
-    String writer = writerOf(inode);
-
-    attachments.detach(read);
+    VolumeRef name = attachments.volume();
     Attachments.Attachment stale = read;
-    AshlarException late =
-        assertThrows(
-            AshlarException.class,
-            () ->
-                attachments
-                    .volumes()
-                    .detachByForce(
-                        attachments.volume(), stale.directory(), stale.name(), stale.inode()));
-    assertEquals(ErrorCode.CONFLICT, late.code());
-    assertEquals(writer, writerOf(inode));
+    try (VolumeConnection guest =
+        new VolumeHost(attachments.volumes(), VolumeConfig.DEFAULT_MEMORY_BYTES, true)
+            .connect(name, false, new Client("b", "b:1"))) {
+      attachments.detach(stale);
+      Command.Unlink link = new Command.Unlink(stale.directory(), stale.name());
+      AshlarException late =
+          assertThrows(
+              AshlarException.class,
+              () -> attachments.volumes().fences().revoke(name, inode, link, stale.inode(), true));
+      assertEquals(ErrorCode.CONFLICT, late.code());
+      guest.beforeChange();
+    }
     assertTrue(attachments.of("b").isPresent());
     csi.detach(id, "b");
 
@@ -276,9 +277,13 @@ class ControllerTest {
     String snapshot = csi.snapshot(id, "intact");
     Attachments attachments = new Cluster(fs).attachments(Id.parse(id).orElseThrow());
     var _ = attachments.attach("a", Attachments.Access.EXCLUSIVE);
-    FileHandle log = fs.open(fs.resolve(pathOf(id)).attr().inode(), OpenMode.WRITE);
-    fs.write(log, log.size(), ByteBuffer.allocate(4096));
-    fs.release(log);
+    try (LeasedLog log =
+        attachments.volumes().attacher().leases().acquireAfterWriter(attachments.volume())) {
+      log.formatIfEmpty();
+      log.write(log.size(), ByteBuffer.allocate(4096));
+      log.sync();
+      log.endChunk();
+    }
 
     csi.detach(id, "a");
     assertEquals(List.of(), attachments.some());
@@ -363,11 +368,6 @@ class ControllerTest {
         Status.Code.INVALID_ARGUMENT, () -> csi.create("w", ext4, 300 * MIB, small.getVolumeId()));
     csi.delete(csi.create("w", xfs, 300 * MIB, small.getVolumeId()));
     csi.delete(small.getVolumeId());
-  }
-
-  private static String writerOf(long inode) throws IOException {
-    String name = "system.volume.writer";
-    return fs.listxattrs(inode).contains(name) ? new String(fs.getxattr(inode, name), UTF_8) : "";
   }
 
   /** Each line of the fixture is the path of a link below /.csi, and its target. */

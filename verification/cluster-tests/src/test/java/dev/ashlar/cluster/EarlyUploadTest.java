@@ -136,12 +136,12 @@ final class EarlyUploadTest {
 
     private void uploadEarly() throws AshlarException {
       volume.write(MIB, ByteBuffer.wrap(model, MIB, SIZE - MIB));
-      inject(Fault.LEASE_LOST_BEFORE_THE_UPLOAD, () -> LeasedLogs.expire(admin, log));
+      inject(Fault.LEASE_LOST_BEFORE_THE_UPLOAD, () -> LeasedLogs.expire(fs, log));
       inject(Fault.FULL_CLUSTER, this::fillCluster);
       nested = true;
       assertThrows(WouldWait.class, volume::flush);
       nested = false;
-      inject(Fault.LEASE_LOST_AFTER_THE_UPLOAD, () -> LeasedLogs.expire(admin, log));
+      inject(Fault.LEASE_LOST_AFTER_THE_UPLOAD, () -> LeasedLogs.expire(fs, log));
     }
 
     private void inject(Fault when, Calls.Action<AshlarException> action) throws AshlarException {

@@ -58,8 +58,8 @@ class GatewayMemoryTest {
       int memory = 2 << 20;
       int limit = memory / 6; // holds the extents of one volume, but not of both
       VolumeHost host = new VolumeHost(volumes(fs), memory, true);
-      try (VolumeConnection first = host.connect(name, true, "first");
-          VolumeConnection second = host.connect(snapshot, true, "second")) {
+      try (VolumeConnection first = host.connect(name, true, VolumeClients.named("first"));
+          VolumeConnection second = host.connect(snapshot, true, VolumeClients.named("second"))) {
         assertEquals(ByteBuffer.wrap(content), read(first, 0, content.length));
         assertEquals(ByteBuffer.wrap(content), read(second, 0, content.length));
         assertTrue(fs.extentCacheBytes() > limit / 2 && fs.extentCacheBytes() <= limit);
@@ -81,7 +81,7 @@ class GatewayMemoryTest {
       }
       volumes(fs).snapshot(snapshot);
       VolumeHost host = new VolumeHost(volumes(fs), VolumeConfig.DEFAULT_MEMORY_BYTES, true);
-      try (VolumeConnection client = host.connect(snapshot, true, "client")) {
+      try (VolumeConnection client = host.connect(snapshot, true, VolumeClients.named("client"))) {
         int offset = 2 << 20;
         var _ = read(client, 0, offset);
         Calls.Call<Boolean, AshlarException> readsFromServers =

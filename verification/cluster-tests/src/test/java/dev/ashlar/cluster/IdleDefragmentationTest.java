@@ -103,7 +103,8 @@ class IdleDefragmentationTest {
     FragmentedVolume attached = createFragmented("attached");
     try (AttachedVolume idle = volumes().attach(attached.name, () -> MEMORY)) {
       awaitStart(interrupted);
-      try (VolumeConnection writer = gateway.connect(interrupted.name, false, "writer")) {
+      try (VolumeConnection writer =
+          gateway.connect(interrupted.name, false, VolumeClients.named("writer"))) {
         writer.beforeChange();
         writer.device().write(0, ByteBuffer.wrap(model, 0, 4096));
         assertHoldsModel(writer.device());
@@ -113,7 +114,8 @@ class IdleDefragmentationTest {
       assertHoldsModel(idle);
     }
     awaitRewritten(detached);
-    try (VolumeConnection reader = gateway.connect(detached.name, true, "reader")) {
+    try (VolumeConnection reader =
+        gateway.connect(detached.name, true, VolumeClients.named("reader"))) {
       assertHoldsModel(reader.device());
     }
 

@@ -11,11 +11,15 @@ import dev.ashlar.block.nbd.VolumeExports;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.AttachmentCommand;
+import dev.ashlar.protocol.message.AttachmentRow;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.PosixRequest;
+import dev.ashlar.protocol.message.VolumeRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcSender;
@@ -57,6 +61,10 @@ class IdleVolumeTest extends VolumeClusterFixture {
   /** A gateway that records its requests to the masters and the scans of its cleaners. */
   private final class Gateway {
     final Queue<String> requests = new ConcurrentLinkedQueue<>();
+
+    /** Those that the test's own thread has caused. */
+    final Queue<Object> requestsOfTest = new ConcurrentLinkedQueue<>();
+
     final AtomicInteger scans = new AtomicInteger();
     final CompletableFuture<Boolean> resumed = new CompletableFuture<>();
     final VolumeService own;
@@ -67,9 +75,16 @@ class IdleVolumeTest extends VolumeClusterFixture {
     Gateway() throws AshlarException {
       RpcClient toMasters = own(new RpcClient("test-to-master", Role.MASTER));
       RpcClient toServers = own(new RpcClient("test-to-server", Role.CHUNK_SERVER));
+      Thread test = Thread.currentThread();
       RpcSender recording =
           (address, message, payload, timeout) -> {
             requests.add(message.getClass().getSimpleName());
+            if (Thread.currentThread().equals(test)) {
+              requestsOfTest.add(
+                  message instanceof MasterRequest.Submit submit
+                      ? submit.command().unguarded()
+                      : message);
+            }
             var reply = toMasters.send(address, message, payload, timeout);
             return message instanceof PosixRequest.ReadChanges
                 ? reply.thenCompose(page -> {
@@ -101,6 +116,10 @@ class IdleVolumeTest extends VolumeClusterFixture {
                   ClientConfig.of(cluster.address()), RealWorld.INSTANCE, recording, toServers));
       own = new VolumeService(client, world, "gateway", Duration.ofSeconds(30));
       host = new VolumeHost(own, 32 << 20, true);
+    }
+
+    VolumeConnection map(VolumeRef name, AttachmentRow.Mode mode, long permit) throws Exception {
+      return VolumeClients.map(own, host, name, mode, permit);
     }
 
     private static boolean isScanning() {
@@ -163,14 +182,18 @@ class IdleVolumeTest extends VolumeClusterFixture {
     VolumeRef moved = create("moved");
     VolumeRef busy = create("written");
     volumes.snapshot(VolumeRef.parse("grown@one"));
-    VolumeConnection grownWriter = written(idle.host.connect(grown, false, "guest"));
-    VolumeConnection grownReader = own(idle.host.connectMapping(grown, true, 0, "guest"));
-    VolumeConnection detachedWriter = written(idle.host.connect(detached, false, "guest"));
-    VolumeConnection sharedWriter = written(idle.host.connectMapping(shared, true, 0, "guest"));
-    VolumeConnection source = written(idle.host.connectMovable(moved, claim(moved), 0, "guest"));
-    own(idle.host.connect(VolumeRef.parse("grown@one"), true, "backup"));
-    own(idle.host.connect(busy, false, "bystander"));
-    VolumeConnection busyWriter = written(other.host.connect(busy, false, "guest"));
+    VolumeConnection grownWriter =
+        written(idle.host.connect(grown, false, VolumeClients.named("guest")));
+    VolumeConnection grownReader =
+        own(idle.host.connect(grown, false, VolumeClients.named("bystander")));
+    VolumeConnection detachedWriter =
+        written(idle.host.connect(detached, false, VolumeClients.named("guest")));
+    VolumeConnection sharedWriter = written(idle.map(shared, AttachmentRow.Mode.SHARED, 0));
+    VolumeConnection source = written(idle.map(moved, AttachmentRow.Mode.MOVABLE, 0));
+    own(idle.host.connect(VolumeRef.parse("grown@one"), true, VolumeClients.named("backup")));
+    own(idle.host.connect(busy, false, VolumeClients.named("bystander")));
+    VolumeConnection busyWriter =
+        written(other.host.connect(busy, false, VolumeClients.named("guest")));
     InProcessCluster.await("a scan", () -> idle.scans.get() > 0);
 
     idle.awaitRest(3);
@@ -184,45 +207,71 @@ class IdleVolumeTest extends VolumeClusterFixture {
     volumes.resize(grown, 2 << 20, false);
     assertEquals(2 << 20, grownWriter.device().size());
     InProcessCluster.await("the reader's size", () -> grownReader.device().size() == 2 << 20);
-    written(other.host.connectMapping(shared, true, 0, "guest"));
+    written(other.map(shared, AttachmentRow.Mode.SHARED, 0));
     assertEquals(1, read(sharedWriter));
-    written(other.host.connectMovable(moved, claim(moved), 0, "guest"));
+    written(other.map(moved, AttachmentRow.Mode.MOVABLE, 0));
     InProcessCluster.await("the source's end", source.revoked()::isDone);
     volumes.detachByForce(detached);
     InProcessCluster.await("the disconnection", detachedWriter.revoked()::isDone);
   }
 
   @Test
-  void firstRequestAfterAPauseIsFencedWithoutAnEvent() throws Exception {
+  void writesAreFencedWithoutAnEvent() throws Exception {
     Gateway deaf = new Gateway();
     Gateway listening = new Gateway();
     VolumeRef moved = create("moved-unseen");
-    VolumeConnection source = own(deaf.host.connectMovable(moved, claim(moved), 0, "guest"));
-    VolumeConnection unlinked =
-        written(deaf.host.connectMapping(create("unlinked"), true, link("first"), "guest"));
+    VolumeRef name = create("unlinked");
+    long first = link("first");
+    VolumeConnection source = own(deaf.map(moved, AttachmentRow.Mode.MOVABLE, 0));
+    VolumeConnection unlinked = written(deaf.map(name, AttachmentRow.Mode.SHARED, first));
     VolumeConnection told =
-        written(listening.host.connectMapping(create("told"), true, link("second"), "guest"));
+        written(listening.map(create("told"), AttachmentRow.Mode.SHARED, link("second")));
     listening.awaitRest(1);
     deaf.awaitRest(1);
     deaf.missesEvents = true;
 
-    fs.unlink(Attr.ROOT, "first");
+    volumes
+        .fences()
+        .revoke(name, volumes.identity(name), new Command.Unlink(Attr.ROOT, "first"), first, false);
     fs.unlink(Attr.ROOT, "second");
-    written(listening.host.connectMovable(moved, claim(moved), 0, "guest"));
-    for (AshlarException refusal :
-        List.of(
-            assertThrows(AshlarException.class, () -> write(unlinked, 2)),
-            assertThrows(AshlarException.class, () -> read(source)))) {
-      assertEquals(ErrorCode.LEASE_LOST, refusal.code());
+    written(listening.map(moved, AttachmentRow.Mode.MOVABLE, 0));
+
+    for (VolumeConnection fenced : List.of(unlinked, source)) {
+      assertThrows(AshlarException.class, () -> write(fenced, 2));
+      assertTrue(fenced.revoked().isDone());
     }
     InProcessCluster.await("the disconnection", told.revoked()::isDone);
+  }
+
+  @Test
+  void readsAndWritesDoNotAskAboutTheAttachment() throws Exception {
+    Gateway gateway = new Gateway();
+    VolumeConnection writer =
+        written(gateway.host.connect(create("in-use"), false, VolumeClients.named("guest")));
+    VolumeConnection reader =
+        own(gateway.host.connect(create("only-read"), false, VolumeClients.named("guest")));
+    assertEquals(0, read(reader));
+
+    gateway.requestsOfTest.clear();
+    for (int i = 0; i < 100; i++) {
+      write(writer, i);
+      assertEquals(i, read(writer));
+      assertEquals(0, read(reader));
+    }
+    assertEquals(
+        List.of(),
+        gateway.requestsOfTest.stream()
+            .filter(
+                request -> request instanceof VolumeRequest || request instanceof AttachmentCommand)
+            .toList());
   }
 
   /** Such a write may wait for the space that the cleaner frees. */
   @Test
   void cleanerDoesNotRestWhileAWriteWaits() throws Exception {
     Gateway gateway = new Gateway();
-    VolumeConnection guest = written(gateway.host.connect(create("waiting"), false, "guest"));
+    VolumeConnection guest =
+        written(gateway.host.connect(create("waiting"), false, VolumeClients.named("guest")));
     gateway.stallsWrites = true;
     Future<Boolean> waiting =
         own(Executors.newSingleThreadExecutor())

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.AttachmentRow;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.hosting.VolumeConnection;
 import dev.ashlar.volume.hosting.VolumeHost;
@@ -36,7 +37,7 @@ class MovableVolumeTest extends VolumeClusterFixture {
   /**
    * @param polls false for a gateway that does not notice by itself that the volume has moved
    */
-  private VolumeConnection map(boolean polls) throws IOException {
+  private VolumeConnection map(boolean polls) throws Exception {
     World world =
         (World)
             Proxy.newProxyInstance(
@@ -51,7 +52,8 @@ class MovableVolumeTest extends VolumeClusterFixture {
     VolumeService gateway =
         new VolumeService(own(cluster.connect()), world, "test", Duration.ofSeconds(30));
     return own(
-        new VolumeHost(gateway, 32 << 20, true).connectMovable(name, claim(name), 0, "guest"));
+        VolumeClients.map(
+            gateway, new VolumeHost(gateway, 32 << 20, true), name, AttachmentRow.Mode.MOVABLE, 0));
   }
 
   private static void assertFenced(Executable call) {
@@ -68,7 +70,10 @@ class MovableVolumeTest extends VolumeClusterFixture {
     write(source, 2);
     assertEquals(2, read(target));
     write(target, 3);
-    assertFenced(() -> read(source));
+    if (sourcePolls) {
+      InProcessCluster.await("the source's end", source.revoked()::isDone);
+      assertFenced(() -> read(source));
+    }
     closeNewest(); // the lease is free again
     assertFenced(() -> write(source, 4));
     assertEquals(3, read(map(true)));
@@ -79,7 +84,8 @@ class MovableVolumeTest extends VolumeClusterFixture {
     VolumeConnection source = map(false);
     VolumeConnection target = map(true);
     write(target, 1);
-    assertFenced(() -> write(source, 2));
+    assertThrows(AshlarException.class, () -> write(source, 2));
+    assertFenced(() -> read(source));
     write(target, 3);
   }
 

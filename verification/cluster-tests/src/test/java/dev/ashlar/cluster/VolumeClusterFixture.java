@@ -3,11 +3,8 @@ package dev.ashlar.cluster;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.testing.Seed;
-import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.hosting.VolumeConnection;
 import dev.ashlar.volume.lifecycle.VolumeService;
-import dev.ashlar.volume.previous.Claim;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -65,10 +62,6 @@ abstract class VolumeClusterFixture {
     while (!opened.isEmpty()) {
       closeNewest();
     }
-  }
-
-  long claim(VolumeRef name) throws AshlarException {
-    return Claim.issue(fs, volumes.identity(name), Seed.random()).number();
   }
 
   /** Sets the first byte of a volume. */

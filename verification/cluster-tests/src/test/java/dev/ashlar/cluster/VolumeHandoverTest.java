@@ -13,10 +13,13 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.concurrent.Retry;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.torture.Await;
 import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.attachment.Attacher;
 import dev.ashlar.volume.catalog.VolumeInfo;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.hosting.VolumeConnection;
@@ -84,7 +87,7 @@ class VolumeHandoverTest {
 
   private VolumeConnection connect(String gateway, String volume) throws AshlarException {
     return new VolumeHost(volumes(gateway), MEMORY, true)
-        .connect(VolumeRef.parse(volume), false, "client of " + gateway);
+        .connect(VolumeRef.parse(volume), false, VolumeClients.named("client of " + gateway));
   }
 
   private static void write(VolumeConnection client, long offset, byte[] bytes)
@@ -358,7 +361,9 @@ class VolumeHandoverTest {
     VolumeRig.Job client = qemu("a", "forced");
     client.type("write -P 1 0 1000", "wrote 1000");
     rig.volumeFails("detach forced", 2, "--force");
-    rig.volume("detach --force forced");
+    String advice = rig.tryVolume("detach --force forced", new byte[0]).mustSucceed().err();
+    String guest = info("forced").fenced().getFirst().client();
+    assertTrue(advice.contains("ashlar volume unfence forced " + guest), advice);
     gateway.awaitOutput("Disconnecting the clients of forced");
     client.type("write -P 2 0 2000", "write failed: Operation not permitted");
     assertNull(info("forced").servedBy());
@@ -367,6 +372,9 @@ class VolumeHandoverTest {
       write(successor, 0, new byte[] {3});
     }
     client.type("read -P 3 0 1", "read 1/1");
+    client.awaitExit();
+    rig.mustFail("qemu-io -f raw -c 'write 0 4k' $(uri a forced)", "not permitted");
+    rig.volume("unfence forced " + guest);
     rig.sh("qemu-io -f raw -c 'write 0 4k' $(uri a forced)");
     rig.volume("rm forced");
   }
@@ -387,7 +395,7 @@ class VolumeHandoverTest {
   }
 
   @Test
-  void aPausedGatewayServesNothingStaleAfterAForcedDetach() throws IOException {
+  void aPausedGatewayStoresNothingAfterAForcedDetach() throws IOException {
     rig.volume("create paused 16m");
     VolumeRig.Job gateway = rig.gateway("a");
     VolumeRig.Job client = qemu("a", "paused");
@@ -399,10 +407,11 @@ class VolumeHandoverTest {
       Arrays.fill(bytes, (byte) 2);
       write(successor, 0, bytes);
     }
-    client.type("read -P 2 0 1000", "wrote 1000"); // queued in the socket
+    client.type("write -P 3 0 2000", "wrote 1000"); // queued in the socket
     gateway.signal("CONT");
-    client.awaitOutput("read 1000");
-    assertNoFailure(client);
+    client.awaitOutput("write failed: Operation not permitted");
+    client.type("read -P 2 0 1000", "read 1000");
+    assertFalse(client.output().contains("verification failed"), client.output());
   }
 
   @Test
@@ -413,8 +422,21 @@ class VolumeHandoverTest {
     VolumeRig.Job client = rig.background("exec qemu-io -f raw $(uri a cleaned)"); // no reconnect
     client.type("write -P 1 0 1000", "wrote 1000");
     gateway.signal("STOP");
+    VolumeRef name = VolumeRef.parse("cleaned");
+    Attacher attacher = volumes("background cleaner").attacher();
+    long log = attacher.catalog().get(name).inode();
+    Await.until("the lease has expired", VolumeRig.LIMIT, () -> info("cleaned").servedBy() == null);
     AttachedVolume cleaner =
-        volumes("background cleaner").attach(VolumeRef.parse("cleaned"), () -> MEMORY);
+        attacher.attach(
+            name,
+            new Retry(RealWorld.INSTANCE, VolumeRig.LIMIT)
+                .call(() ->
+                    attacher
+                        .leases()
+                        .tryClean(name, log)
+                        .orElseThrow(() ->
+                            new AshlarException(
+                                ErrorCode.RETRY, "The cluster's own cleaner has it"))));
     gateway.signal("CONT");
     client.type("write -P 1 1000 2000", "wrote 2000");
     client.type("read -P 1 0 3000", "read 3000");

@@ -9,10 +9,14 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.VolumeCommand;
+import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.migration.OldAttributes;
 import dev.ashlar.volume.previous.Claim;
 import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.io.IOException;
@@ -24,6 +28,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Properties;
 import java.util.Random;
 import java.util.stream.IntStream;
@@ -136,40 +141,34 @@ class VolumeSharingTest extends VolumeClusterFixture {
   }
 
   @Test
-  void theSourceOfACloneThatAnEarlierReleaseMadeKeepsSharing() throws IOException {
+  void theSourceOfAnUnrecordedCloneKeepsSharing() throws IOException {
     VolumeRef source = create("source");
     VolumeRef base = VolumeRef.parse("source@base");
     volumes.snapshot(base);
     volumes.cloneSnapshot(base, VolumeRef.parse("clone"));
     long limit = stored() + scatter(source, 60) + SLACK;
-    fs.removexattr(volumes.identity(source), "system.volume.cloned-bytes");
+    Catalog catalog = volumes.attacher().catalog();
+    VolumeRow row = catalog.row(volumes.identity(source)).orElseThrow().row();
+    var _ = catalog.change(new VolumeCommand.NoteSharing(row.id(), row.log(), 0));
     volumes.remove(base);
     long shared = storedAfterCleaning();
     assertTrue(shared <= limit, shared + " > " + limit);
   }
 
   @Test
-  void usesTheAttributesOfLevel6() throws IOException {
+  void readsTheAttributesOfLevel6() throws IOException {
     Properties stored = new Properties();
     try (InputStream in = getClass().getResourceAsStream("/compat/level-6-volume.properties")) {
       stored.load(in);
     }
-    volumes.create(VolumeRef.parse("old"), SIZE, "");
-    long inode = volumes.identity(VolumeRef.parse("old"));
+    long inode = FixtureFiles.put(fs, "old", new byte[0], "").inode();
     for (String name : stored.stringPropertyNames()) {
       fs.setxattr(inode, name, stored.getProperty(name).getBytes(UTF_8), false, false);
     }
     assertTrue(new Claim(fs, inode, 6_999).isSuperseded());
     assertFalse(new Claim(fs, inode, 7_000).isSuperseded());
     assertFalse(new Claim(fs, inode, 7_000).isLast());
-
-    // Neither a smaller clone nor another removal in a rotating series has anything to add.
-    volumes.snapshot(VolumeRef.parse("old@day4"));
-    volumes.cloneSnapshot(VolumeRef.parse("old@day4"), VolumeRef.parse("clone"));
-    volumes.remove(VolumeRef.parse("old@day4"));
-    for (String name : stored.stringPropertyNames()) {
-      assertEquals(stored.getProperty(name), new String(fs.getxattr(inode, name), UTF_8));
-    }
+    assertEquals(Optional.of(8_421_376L), new OldAttributes(fs, inode).clonedBytes());
   }
 
   @Test

@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.linux.MountSet;
+import dev.ashlar.volume.hosting.Tickets;
+import dev.ashlar.volume.lease.RowTicket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -36,8 +38,7 @@ class ClientShutdownTest {
               "",
               "",
               "volume",
-              new Mapping.Access(false, false, 0, 0),
-              "",
+              new RowTicket(1, 2, Tickets.terms(false, false, false, 0), 3),
               "",
               LocalDevice.Driver.LOOP,
               new MappingSet(dir));

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.mount.block.LocalDevice;
+import dev.ashlar.volume.hosting.Tickets;
+import dev.ashlar.volume.lease.RowTicket;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,8 +28,7 @@ class MappingSetTest {
               "cluster",
               "",
               name,
-              new Mapping.Access(false, false, 0, 0),
-              "",
+              new RowTicket(1, 2, Tickets.terms(false, false, false, 0), 3),
               name,
               LocalDevice.Driver.LOOP,
               set)

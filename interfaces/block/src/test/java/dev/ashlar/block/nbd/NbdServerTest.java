@@ -3,6 +3,7 @@ package dev.ashlar.block.nbd;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -12,6 +13,7 @@ import dev.ashlar.volume.engine.MemoryLog;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.engine.WriteThrough;
+import dev.ashlar.volume.hosting.Client;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -25,8 +27,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -43,6 +47,7 @@ final class NbdServerTest {
   @TempDir Path dir;
   private final MemoryLog log = new MemoryLog();
   private final AtomicInteger openExports = new AtomicInteger();
+  private final BlockingQueue<Boolean> releases = new LinkedBlockingQueue<>();
   private Volume volume;
   private BlockDevice exported;
   private NbdServer server;
@@ -69,11 +74,16 @@ final class NbdServerTest {
         }
 
         @Override
-        public Use open(String name, boolean readOnly) throws AshlarException {
+        public Use open(String name, boolean readOnly, Client client) throws AshlarException {
           BlockDevice device =
               describe(name).readOnly() ? Volume.openReadOnly(log.committed(), CONFIG) : exported;
           openExports.incrementAndGet();
-          return new Use(device, openExports::decrementAndGet, revoked, () -> beforeChange.run());
+          return new Use(device, this::release, revoked, () -> beforeChange.run());
+        }
+
+        private void release(boolean byClient) {
+          releases.add(byClient);
+          openExports.decrementAndGet();
         }
 
         @Override
@@ -295,6 +305,7 @@ final class NbdServerTest {
       assertThrows(EOFException.class, () -> client.receive(1));
       closing.get();
     }
+    assertEquals(List.of(false, false), List.copyOf(releases), "the clients have not left");
   }
 
   @Test
@@ -435,6 +446,21 @@ final class NbdServerTest {
     try (NbdServer impatient = listen("impatient", Duration.ofMillis(50));
         Wire client = new Wire(SocketChannel.open(impatient.address()))) {
       assertThrows(EOFException.class, () -> client.receive(19));
+    }
+  }
+
+  @Test
+  void onlyAClientThatEndsItsConnectionHasLeft() throws Exception {
+    try (RawClient polite = connect().go("v", true)) {
+      polite.request(Nbd.CMD_DISC, 0, 0, 0);
+      assertTrue(releases.take());
+    }
+    connect().go("v", true).close();
+    assertTrue(releases.take());
+    try (NbdServer impatient = listen("impatient", Duration.ofSeconds(1));
+        RawClient cutOff = new RawClient(impatient.address()).go("v", true)) {
+      cutOff.send(Nbd.REQUEST_MAGIC);
+      assertFalse(releases.take());
     }
   }
 

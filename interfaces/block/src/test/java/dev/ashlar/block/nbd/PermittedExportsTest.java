@@ -7,6 +7,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.volume.hosting.Client;
 import java.math.BigInteger;
 import java.time.Instant;
 import java.util.List;
@@ -25,8 +26,8 @@ final class PermittedExportsTest {
     }
 
     @Override
-    public Use open(String name, boolean readOnly) {
-      throw new AssertionError(name + " was opened");
+    public Use open(String name, boolean readOnly, Client client) {
+      throw new IllegalStateException(client.name());
     }
   }
 
@@ -44,10 +45,16 @@ final class PermittedExportsTest {
             BigInteger.ONE,
             Instant.EPOCH,
             Instant.MAX);
+    Client source = new Client("10.0.0.7", "10.0.0.7:1");
     Exports exports = new PermittedExports(new Listed(), client, _ -> {});
     assertEquals(List.of("vm1", "vm1@monday"), exports.names());
     assertEquals(
         ErrorCode.PERMISSION,
-        assertThrows(AshlarException.class, () -> exports.open("vm10", true)).code());
+        assertThrows(AshlarException.class, () -> exports.open("vm10", true, source)).code());
+    assertEquals(
+        "host@10.0.0.7",
+        assertThrows(IllegalStateException.class, () -> exports.open("vm1", false, source))
+            .getMessage(),
+        "the credentials are part of the client's name");
   }
 }

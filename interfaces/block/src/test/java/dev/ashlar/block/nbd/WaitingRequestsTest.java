@@ -11,6 +11,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.WriteThrough;
+import dev.ashlar.volume.hosting.Client;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
@@ -110,7 +111,7 @@ final class WaitingRequestsTest {
           }
 
           @Override
-          public Use open(String name, boolean readOnly) {
+          public Use open(String name, boolean readOnly, Client client) {
             return new Use(new WriteThrough(device), () -> released.complete(true));
           }
         };
