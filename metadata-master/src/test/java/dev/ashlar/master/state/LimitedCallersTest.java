@@ -20,13 +20,18 @@ class LimitedCallersTest {
   private static final PeerIdentity HOST = PeerIdentity.of("host", IdentityRole.CLIENT);
   private static final int SAMPLES = 60;
 
-  /** Allocate is refused only if it would extend a chunk. */
+  /**
+   * Allocate is refused only if it would extend a chunk, FenceVolume only with a permit, and
+   * RemoveVolume only for a copy.
+   */
   private static final String CLOSED_TO_ALL =
       """
       Allocate Detach SetQuota SetReplicatedQuota LiftReplicatedQuota PutDirectory Remove Delete
       SetVersioning SetBucketLock SetLimitedBucketLock SetRetention SetLegalHold SetLifecycle
       Transition ReplaceSnapshot CreateAccessKey CreateLimitedKey RemoveAccessKey
-      CreateSnapshotSet PutSiteJob RemoveSiteJob
+      CreateSnapshotSet PutSiteJob RemoveSiteJob FenceVolume RemoveVolume AddCopiedFile
+      CreateStore LeaseStoreFile AddLane FreezeLog RemoveStoreFile RemoveStore AnnounceBase ConfirmBase
+      SetPressure PutGrants AdoptStore AdoptVolume DropSuspendedRows
       """;
 
   private static final String CLOSED_TO_USERS =

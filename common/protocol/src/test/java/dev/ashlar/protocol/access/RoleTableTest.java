@@ -44,6 +44,8 @@ class RoleTableTest {
           ListSnapshots ListSchedules Compare LocateFiles GetFrozenAttr GetTreeUsage ListQuotas
           GetPendingUsage ListFrozenSettings LeaseVersion ReportClient ListCopies ListReplicas ListSiteJobs
           ListSafetySnapshots GetSlot
+          GetVolume ListVolumes ListVolumeSnapshots ListAttachments FindStoreFiles CheckGrants
+          Attach UpdateAttachment RequestGrants
           """;
   private static final String WRITE =
       """
@@ -56,6 +58,8 @@ class RoleTableTest {
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
       CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule MoveVersion Demote Reinstate
       CreateSnapshotSet PutSiteJob RemoveSiteJob SettleRestored HideVersion
+      CreateVolume CloneVolume CreateDraft SaveTransfer PublishDraft RollBackVolume RenameVolume RemoveVolume
+      ConfigureVolume NoteSharing LeaseVolume FenceVolume Unfence RecallMappings
       """;
   private static final String SCAN =
       """
@@ -64,12 +68,13 @@ class RoleTableTest {
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
       GetState ListBlocks GetActivity ListJobs ListJournals GetProtection GetArchive ListChanges ListFrozenNarrowChunks Find ListObjects
       ResolveObject ListVersions GetLifecycle ListLifecycles GetEncryption GetDiskDetails
-      GetHistory GetForecasts ListProcesses ListAcknowledgements ListLockBuckets
+      GetHistory GetForecasts ListProcesses ListAcknowledgements ListLockBuckets ListStores
       """;
 
   private static final String OBJECTS =
       "CheckLimitedLockTerm PutDirectory Remove Verify Authenticate Delete SetVersioning SetBucketLock "
-          + "SetLimitedBucketLock LiftReplicatedQuota SetRetention SetLegalHold SetLifecycle Transition ";
+          + "SetLimitedBucketLock LiftReplicatedQuota SetRetention SetLegalHold SetLifecycle Transition "
+          + "AddCopiedFile ";
   private static final String REPLICATE =
       "CreateAccessKey CreateLimitedKey RemoveAccessKey ExportAccessKeys SetReplicatedQuota "
           + "ListAccessKeys ListKeyLimits ";
@@ -125,6 +130,8 @@ class RoleTableTest {
             + "ReplaceSnapshot Introduce Join CheckIn ReportVolumes AppendArchive DeleteArchive ReadNotes FenceJournal DeleteJournal"
             + " FoldJournal FindEvents PollDeliveries AnnounceMaster GetMasterTold GetServerTold"
             + " ReadRestored RejoinMaster GetProgressOfMaster CallBack SurveyLinks CallMaster"
+            + " CreateStore LeaseStoreFile AddLane FreezeLog RemoveStoreFile RemoveStore AnnounceBase ConfirmBase"
+            + " SetPressure PutGrants AdoptStore AdoptVolume DropSuspendedRows"
             + BACKUP);
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
