@@ -19,21 +19,20 @@ public record AbsorptionWait(Catalog catalog, long log) {
 
   /** For a caller that can do without. Returns whether the condition came true. */
   public boolean briefly(Calls.Call<Boolean, AshlarException> condition) throws AshlarException {
-    return until(condition, PATIENCE, MAX_WAIT);
+    return condition.run() || (catalog.isJobRunning() && until(condition, PATIENCE, MAX_WAIT));
   }
 
-  /** Gives up only when the store has stood still for long. */
+  /**
+   * Gives up only when the store has stood still for long, so it outlasts a failover of the job.
+   */
   public boolean patiently(Calls.Call<Boolean, AshlarException> condition) throws AshlarException {
-    return until(condition, MAX_WAIT, Duration.ofHours(1));
+    return condition.run() || until(condition, MAX_WAIT, Duration.ofHours(1));
   }
 
   private boolean until(
       Calls.Call<Boolean, AshlarException> condition, Duration patience, Duration limit)
       throws AshlarException {
-    if (condition.run()) {
-      return true;
-    }
-    if (catalog.row(log).isEmpty() || !catalog.isJobRunning()) {
+    if (catalog.row(log).isEmpty()) {
       return false;
     }
     Deadline progress = new Deadline(catalog.world, patience);

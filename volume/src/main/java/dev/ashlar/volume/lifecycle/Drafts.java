@@ -216,9 +216,7 @@ public record Drafts(Leases leases, String manager) {
   static AshlarException damaged(VolumeRef snapshot) {
     return new AshlarException(
         ErrorCode.DATA_LOST,
-        snapshot.title()
-            + " has lost its recent writes, so it cannot be cloned; "
-            + rescue(snapshot));
+        snapshot.title() + " is damaged, so it cannot be cloned; " + rescue(snapshot));
   }
 
   private static String rescue(VolumeRef snapshot) {
