@@ -447,14 +447,16 @@ class AccessControlTest {
         "volume snapshot restore db@one",
         "volume rollback db@one",
         "volume info db");
-    run(admin.credentials(), "volume clone db@one other");
-    assertFalse(run(db, "volume list").contains("other"));
-    assertTrue(attempt(db, "volume rm other").err().contains("limited to volume db"));
-    run(
-        cluster.issue(user("other").withVolume("other")),
-        "volume export other " + dir.resolve("exported"),
-        "volume resize other 2M",
-        "volume rm other");
+    try (var _ = new RunningJob(cluster)) {
+      run(admin.credentials(), "volume clone db@one other");
+      assertFalse(run(db, "volume list").contains("other"));
+      assertTrue(attempt(db, "volume rm other").err().contains("limited to volume db"));
+      run(
+          cluster.issue(user("other").withVolume("other")),
+          "volume export other " + dir.resolve("exported"),
+          "volume resize other 2M",
+          "volume rm other");
+    }
     assertEquals(-1, Files.mismatch(image, dir.resolve("exported")));
   }
 
@@ -467,6 +469,7 @@ class AccessControlTest {
         "volume create rented 1M",
         "volume snapshot rented@one",
         "volume rm rented --with-snapshots");
+    assertTrue(run(tenant, "volume list --removed").contains("1.00 MiB"));
     run(
         tenant,
         "volume undelete rented",
@@ -484,7 +487,7 @@ class AccessControlTest {
       assertFalse(run(other, "volume list --removed").contains("rented"));
       assertTrue(attempt(other, "volume undelete rented").err().contains("No removed volume"));
       try (AshlarFileSystem fs = cluster.connect(other)) {
-        fails(ErrorCode.PERMISSION, () -> fs.reader(kept.inode()).close());
+        fails(ErrorCode.PERMISSION, () -> fs.reader(kept.row().log()).close());
       }
     }
     run(admin.credentials(), "volume undelete rented");

@@ -13,16 +13,19 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.event.EventFilter;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentCommand.Freeze;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
-import dev.ashlar.volume.files.FrozenFiles;
-import dev.ashlar.volume.files.FrozenFiles.Source;
-import dev.ashlar.volume.files.Inode;
+import dev.ashlar.volume.catalog.Catalog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -38,7 +41,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Frozen files in a real cluster. */
+/** Frozen files without rows in a real cluster, as the programs of 0.7.0 use them. */
 @Tag("extended")
 class FrozenFilesClusterTest {
   private static final byte[] CONTENT = FixtureFiles.bytes(1, 300_000);
@@ -57,6 +60,13 @@ class FrozenFilesClusterTest {
     long inode = FixtureFiles.put(fs, "new", CONTENT, "").inode();
     fs.rename(Attr.ROOT, "new", directory, name, true, false);
     return inode;
+  }
+
+  private static void replace(AshlarFileSystem fs, Attr frozen, long stub) throws AshlarException {
+    Command command =
+        new ExtentCommand.ReplaceSnapshot(
+            frozen.inode(), frozen.version(), stub, new CommitFiles.Xattr(XATTR, VALUE));
+    var _ = fs.internal().commandChannel().submit(command, MasterReply.AttrReply.class);
   }
 
   @Test
@@ -87,9 +97,9 @@ class FrozenFilesClusterTest {
           long wanted = synced.get() + 20;
           InProcessCluster.await("more fsyncs", () -> synced.get() >= wanted);
           long before = synced.get();
-          List<Source> sources =
-              List.of(new Source(a.inode(), "a@" + i), new Source(b.inode(), "b@" + i));
-          List<Attr> frozen = new FrozenFiles(fs).freeze(volumes, sources);
+          List<Freeze.File> sources =
+              List.of(new Freeze.File(a.inode(), "a@" + i), new Freeze.File(b.inode(), "b@" + i));
+          List<Attr> frozen = new Catalog(fs, RealWorld.INSTANCE).freeze(sources);
           long lead = frozen.getFirst().size() - frozen.getLast().size();
           assertTrue(frozen.getLast().size() >= before && (lead == 0 || lead == 1), "" + frozen);
         }
@@ -106,8 +116,8 @@ class FrozenFilesClusterTest {
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();
       long volumes = fs.mkdirs("/.volumes", 0700).inode();
-      List<Source> sources = List.of(new Source(putInto(fs, volumes, "vm"), "vm@a"));
-      Attr frozen = new FrozenFiles(fs).freeze(volumes, sources).getFirst();
+      List<Freeze.File> sources = List.of(new Freeze.File(putInto(fs, volumes, "vm"), "vm@a"));
+      Attr frozen = new Catalog(fs, RealWorld.INSTANCE).freeze(sources).getFirst();
       String[] replicate = {"replicate", "/.volumes", "--as=/copy", "--to=" + cluster.address()};
       cluster.run(replicate).mustSucceed();
       FixtureFiles.expect(fs, "copy/vm@a", CONTENT);
@@ -115,12 +125,7 @@ class FrozenFilesClusterTest {
       fs.unlink(volumes, "vm");
       fs.snapshots().create(Attr.ROOT, "s");
       long stub = FixtureFiles.put(fs, "stub", STUB, "").inode();
-      new FrozenFiles(fs)
-          .replace(
-              new ExtentRequest.Pin(frozen.inode(), frozen.version()),
-              new Inode(stub),
-              XATTR,
-              VALUE);
+      replace(fs, frozen, stub);
       cluster.run(replicate).mustSucceed();
       FixtureFiles.expect(fs, "copy/vm@a", STUB);
       FixtureFiles.expect(fs, ".snapshots/s/.volumes/vm@a", CONTENT);
@@ -140,8 +145,9 @@ class FrozenFilesClusterTest {
       byte[] synced = FixtureJournal.write(writer, b, fs);
 
       List<Attr> frozen =
-          new FrozenFiles(fs)
-              .freeze(volumes, List.of(new Source(a.inode(), "a@s"), new Source(b.inode(), "b@s")));
+          new Catalog(fs, RealWorld.INSTANCE)
+              .freeze(
+                  List.of(new Freeze.File(a.inode(), "a@s"), new Freeze.File(b.inode(), "b@s")));
       writer.truncate(b, 0);
       writer.release(b);
       writer.release(a);
@@ -175,7 +181,9 @@ class FrozenFilesClusterTest {
         long log = putInto(admin, volumes, "vm");
         long data = putInto(master, volumes, "vm@.data-1-1");
         Attr frozen =
-            new FrozenFiles(guest).freeze(volumes, List.of(new Source(log, "vm@s"))).getFirst();
+            new Catalog(admin, RealWorld.INSTANCE)
+                .freeze(List.of(new Freeze.File(log, "vm@s")))
+                .getFirst();
         guest.snapshots().lock(volumes, "vm@s", Duration.ofHours(1));
         FixtureFiles.expect(guest, ".volumes/vm@s", CONTENT);
 
@@ -203,20 +211,9 @@ class FrozenFilesClusterTest {
 
         long stub = FixtureFiles.put(admin, "stub", STUB, "").inode();
         for (AshlarFileSystem other : List.of(guest, admin)) {
-          denied(() ->
-              new FrozenFiles(other)
-                  .replace(
-                      new ExtentRequest.Pin(frozen.inode(), frozen.version()),
-                      new Inode(stub),
-                      XATTR,
-                      VALUE));
+          denied(() -> replace(other, frozen, stub));
         }
-        new FrozenFiles(master)
-            .replace(
-                new ExtentRequest.Pin(frozen.inode(), frozen.version()),
-                new Inode(stub),
-                XATTR,
-                VALUE);
+        replace(master, frozen, stub);
         master.unlink(Attr.ROOT, "stub");
         FixtureFiles.expect(guest, ".volumes/vm@s", STUB);
         assertArrayEquals(VALUE, guest.getxattr(frozen.inode(), XATTR));

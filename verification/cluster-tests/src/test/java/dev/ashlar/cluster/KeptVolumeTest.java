@@ -1,32 +1,30 @@
 package dev.ashlar.cluster;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
-import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileHandle;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.internal.errors.Calls;
-import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.MonitorRequest;
+import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.volume.catalog.VolumeRef;
-import dev.ashlar.volume.files.BaseNotice;
-import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.lifecycle.KeptVolume;
 import dev.ashlar.volume.lifecycle.VolumeService;
-import dev.ashlar.volume.log.Epoch;
-import dev.ashlar.volume.log.LogBase;
+import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Tag;
@@ -55,7 +53,8 @@ class KeptVolumeTest extends StoreFixture {
   }
 
   private boolean hasFilesOf(KeptVolume volume) throws AshlarException {
-    return entries().stream().anyMatch(entry -> entry.name().contains(volume.id()));
+    return entries().stream()
+        .anyMatch(entry -> VolumeFiles.belongsTo(entry.name(), volume.storedAs().volume()));
   }
 
   @Test
@@ -93,24 +92,6 @@ class KeptVolumeTest extends StoreFixture {
   }
 
   @Test
-  void baseThatWasOnlyAnnouncedIsNotTakenAfterTheStoreHasReleasedIt() throws IOException {
-    int[] tags = createFilled("pending", BLOCKS);
-    volumes.snapshot(name("pending@s1"));
-    absorbAll();
-    overwrite("pending", tags, 0, 100, 2);
-    long log = volumes.identity(name("pending"));
-    LogHead head = LogHead.read(fs, RealWorld.INSTANCE, log);
-    LogBase released = new LogBase(head.base().store(), new Epoch(1_000), head.bytes() / BLOCK);
-    KeptVolume kept = volumes.kept().remove(name("pending"), log, true);
-    new BaseNotice(released, head.base().epoch(), (long) BLOCKS * BLOCK, BaseNotice.Pressure.NONE)
-        .write(fs, log);
-    volumes.kept().undelete(kept, name("pending"));
-    assertEquals(Optional.empty(), BaseNotice.read(fs, log));
-    verify("pending", tags);
-    volumes.removeWithSnapshots(name("pending"));
-  }
-
-  @Test
   void keptVolumeExpiresAndItsCloneStays() throws IOException {
     int[] tags = createFilled("old", BLOCKS);
     volumes.snapshot(name("old@s1"));
@@ -118,33 +99,29 @@ class KeptVolumeTest extends StoreFixture {
     volumes.cloneSnapshot(name("old@s1"), name("offspring"));
     ashlar("volume rm old --with-snapshots");
     KeptVolume kept = kept("old").getFirst();
-    round();
-    assertEquals(1, kept("old").size());
-    String record = kept.removed().minus(Duration.ofDays(3).plusMinutes(1)).toEpochMilli() + " old";
-    fs.setxattr(kept.inode(), "system.volume.removed", record.getBytes(UTF_8), false, true);
-    restartJob();
-    roundsUntil("the expiry", () -> !hasFilesOf(kept));
+    roundAt(kept.expires().minusSeconds(60));
+    assertTrue(hasFilesOf(kept));
+    roundAt(kept.expires().plusSeconds(60));
+    assertFalse(hasFilesOf(kept));
+    for (int i = 0; i < 5; i++) {
+      round();
+    }
     verify("offspring", tags);
   }
 
-  @Test
-  void removalThatWasKilledIsFinishedBeforeItsNameIsUsedAgain() throws IOException {
-    int[] tags = createFilled("killed", 4);
-    volumes.snapshot(name("killed@s1"));
+  /** Runs a round of a job that takes this for the time of the cluster. */
+  private void roundAt(Instant now) throws IOException {
     try (InterceptedClient client = new InterceptedClient(ClientConfig.of(cluster.address()))) {
       client.intercept((request, forward) ->
-          request instanceof Command.Rename m && m.name().equals("killed@s1")
-              ? InterceptedClient.failure(ErrorCode.INTERNAL, "killed")
+          request instanceof MonitorRequest.GetTrustedTime
+              ? forward
+                  .get()
+                  .thenApply(reply ->
+                      new RpcReply(
+                          new MonitorReply.TrustedTime(now.toEpochMilli()), reply.payload()))
               : forward.get());
-      long log = volumes.identity(name("killed"));
-      assertThrows(
-          AshlarException.class, () -> volumesOf(client).kept().remove(name("killed"), log, true));
+      var _ = new VolumeReclaimer(client.files(), RealWorld.INSTANCE).round();
     }
-    ashlar("volume create killed 1m");
-    assertEquals(List.of(name("killed")), volumes.names("killed"));
-    ashlar("volume undelete killed revived");
-    verify("revived@s1", tags);
-    volumes.removeWithSnapshots(name("revived"));
   }
 
   @Test
@@ -165,9 +142,9 @@ class KeptVolumeTest extends StoreFixture {
     int[] tags = createFilled("damaged", 4);
     volumes.snapshot(name("damaged@s1"));
     absorbAll();
-    FixtureFiles.put(fs, "garbage", new byte[BLOCK], "");
-    fs.rename(
-        Attr.ROOT, "garbage", fs.resolve("/.volumes").attr().inode(), "damaged", false, false);
+    try (FileHandle log = leaseLog(fs, name("damaged"))) {
+      fs.append(log, ByteBuffer.allocate(BLOCK));
+    }
     assertTrue(refused("volume rm damaged --with-snapshots").contains("add --discard"));
     assertTrue(refused("volume rollback damaged@s1").contains("add --discard"));
     ashlar("volume rollback damaged@s1 --discard");
@@ -195,7 +172,7 @@ class KeptVolumeTest extends StoreFixture {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"rollback", "discard"})
+  @ValueSource(strings = {"rollback", "copyback", "discard"})
   void pausedCommandLeavesTheNextVolumeOfThatNameAlone(String command) throws IOException {
     pauseAtEachStep(command);
   }
@@ -213,7 +190,9 @@ class KeptVolumeTest extends StoreFixture {
       String volume = command + step;
       var _ = createFilled(volume, 4);
       volumes.snapshot(name(volume + "@s1"));
-      absorbAll();
+      if (!command.equals("copyback")) { // that one goes through a draft
+        absorbAll();
+      }
       AtomicInteger left = new AtomicInteger(step);
       AtomicReference<int[]> successor = new AtomicReference<>();
       Thread caller = Thread.currentThread();
@@ -247,7 +226,7 @@ class KeptVolumeTest extends StoreFixture {
     switch (command) {
       case "discard" -> late.removeWithSnapshots(name(volume));
       case "keep" -> late.kept().remove(name(volume), late.identity(name(volume)), true);
-      case "rollback" -> late.rollbackWithSafety(name(volume + "@s1"));
+      case "rollback", "copyback" -> late.rollbackWithSafety(name(volume + "@s1"));
       case "rename" -> late.rename(name(volume), name("moved-" + volume));
       case "snapshot" -> late.snapshot(name(volume + "@s2"));
       case "unsnapshot" -> late.remove(name(volume + "@s1"));
@@ -258,11 +237,8 @@ class KeptVolumeTest extends StoreFixture {
   /** Gives a name to a new volume with a snapshot, and returns its content. */
   private int[] replace(String volume) throws IOException {
     if (volumes.names(volume).contains(name(volume))) {
-      fs.internal().breakLease(volumes.identity(name(volume)));
+      volumes.detachByForce(name(volume));
       volumes.removeWithSnapshots(name(volume));
-    } else if (volume.startsWith("rename")) {
-      Calls.attempt(
-          () -> volumes.rename(name(volume), name("moved-" + volume)), ErrorCode.NOT_FOUND);
     }
     int[] tags = createFilled(volume, 4);
     overwrite(volume, tags, 0, 4, 7);

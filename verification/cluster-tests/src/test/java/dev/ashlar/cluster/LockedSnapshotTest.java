@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.client.StageOptions;
@@ -121,7 +122,7 @@ class LockedSnapshotTest {
   }
 
   @Test
-  void lockedVolumeSnapshotOutlivesItsVolume() throws Throwable {
+  void lockedVolumeSnapshotOutlivesTheContentOfItsVolume() throws IOException {
     VolumeRef volume = createVolume("db");
     VolumeRef snapshot = new VolumeRef("db", "s");
     volumes.snapshot(snapshot, MONTH);
@@ -131,22 +132,20 @@ class LockedSnapshotTest {
     assertContent(volume);
 
     long directory = fs.resolve("/.volumes").attr().inode();
+    assertEquals(ErrorCode.CONFLICT, fails(() -> fs.unlink(directory, "db")).code());
+    assertTrue(Snapshots.isProtected(fails(() -> volumes.removeWithSnapshots(volume))));
     long largest = Policy.parse("rs-2-1").chunkBytes() * Integer.MAX_VALUE;
-    List<Executable> replacements =
-        List.of(
-            () -> {},
-            () -> fs.mkdir(directory, "db", 0700),
-            () -> fs.symlink(directory, "db", "nowhere"),
-            () -> fs.truncate(fs.mknod(directory, "db", 0600, "").inode(), largest),
-            () -> fs.truncate(fs.mknod(directory, "db", 0600, "").inode(), largest / 3));
-    for (Executable replacement : replacements) {
-      fs.unlink(directory, "db");
-      replacement.execute();
+    for (long length : new long[] {0, 5, largest, largest / 3}) {
+      try (FileHandle log = StoreFixture.leaseLog(fs, volume)) {
+        fs.truncate(log, length);
+      }
       assertEquals("s", volumes.info(volume).snapshots().getFirst().name());
       volumes.rollback(snapshot);
       assertContent(volume);
     }
-    volumes.cloneSnapshot(snapshot, new VolumeRef("clone", ""));
+    try (var _ = new RunningJob(cluster)) {
+      volumes.cloneSnapshot(snapshot, new VolumeRef("clone", ""));
+    }
     assertContent(new VolumeRef("clone", ""));
   }
 
@@ -357,7 +356,11 @@ class LockedSnapshotTest {
     fs.snapshots().create(directory, "safe");
     volumes.snapshot(new VolumeRef("hidden", "safe"));
     String admin = " --credentials " + fs.credentials().directory();
-    cluster.run(("volume clone hidden@safe before-the-lock" + admin).split(" ", -1)).mustSucceed();
+    try (var _ = new RunningJob(cluster)) {
+      cluster
+          .run(("volume clone hidden@safe before-the-lock" + admin).split(" ", -1))
+          .mustSucceed();
+    }
     fs.snapshots().lock(directory, "safe", Duration.ofHours(1));
     for (String line :
         List.of(
@@ -371,5 +374,11 @@ class LockedSnapshotTest {
           refused::toString);
     }
     cluster.run(("volume clone hidden@safe copy --own" + admin).split(" ", -1)).mustSucceed();
+    try (var _ = new RunningJob(cluster)) {
+      cluster
+          .run(("cp /.volumes/.snapshots/safe/hidden /.volumes/rescued" + admin).split(" ", -1))
+          .mustSucceed();
+    }
+    assertContent(new VolumeRef("rescued", ""));
   }
 }

@@ -12,7 +12,7 @@ import dev.ashlar.client.recall.DirectoryRecall;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Restorer;
@@ -143,7 +143,7 @@ class PausedCommandsTest extends SyncFixture {
     try (var client = new InterceptedClient(ClientConfig.of(cluster.address()))) {
       pauseAt(
           client,
-          Command.SetXattr.class,
+          AttachmentCommand.FenceVolume.class,
           () -> {
             run("volume rename paused earlier");
             run("volume create paused 1m");

@@ -17,10 +17,10 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.VolumeCommand;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -222,21 +222,17 @@ class QuotaTest {
   }
 
   @Test
-  void failedVolumeRestoreNamesItsSafetySnapshot() throws IOException {
+  void failedVolumeRestoreChangesNothing() throws IOException {
     try (InterceptedClient client =
         new InterceptedClient(ClientConfig.of(cluster.address()), limitedTo("vm"))) {
       VolumeService volumes = volumes(client.files());
       VolumeRef old = grownVolume(volumes, "vm");
       client.once(
-          Command.Rename.class, (_, _) -> InterceptedClient.failure(ErrorCode.NO_SPACE, "planted"));
-      AshlarException e = assertThrows(AshlarException.class, () -> volumes.restore(old));
-      VolumeRef safety =
-          volumes.names().stream()
-              .filter(name -> name.snapshot().startsWith(Restorer.SAFETY_PREFIX))
-              .findAny()
-              .orElseThrow();
-      assertEquals(ErrorCode.NO_SPACE, e.code());
-      assertEquals("planted; the snapshot " + safety + " keeps the previous state", e.getMessage());
+          VolumeCommand.RollBackVolume.class,
+          (_, _) -> InterceptedClient.failure(ErrorCode.NO_SPACE, "planted"));
+      assertEquals(
+          "planted", assertThrows(AshlarException.class, () -> volumes.restore(old)).getMessage());
+      assertEquals(List.of(old.withoutSnapshot(), old), volumes.names());
       assertEquals(2 * MIB, volumes.info(old.withoutSnapshot()).sizeBytes());
     }
   }

@@ -208,19 +208,13 @@ class ScheduleTest {
     volumes.create(new VolumeRef("first", ""), 1 << 20, "");
     long directory = fs.resolve("/.volumes").attr().inode();
     fs.snapshots().configure(new ConfigureSchedule(directory, "first", HOUR_MS, 1, "7d", 0));
-    volumes.rename(new VolumeRef("first", ""), new VolumeRef("between", ""));
-    // Renames the volume the way version 0.4.0 does.
-    fs.rename(directory, "between", directory, "second", true, false);
-    fs.snapshots().schedule(new TreeCommand.SetSchedule(directory, "second", HOUR_MS, 8));
-    fs.snapshots().schedule(new TreeCommand.SetSchedule(directory, "between", 0, 8));
+    volumes.rename(new VolumeRef("first", ""), volume);
     volumes.snapshot(snapshot);
-    volumes.rollback(snapshot);
-    fs.unlink(directory, "second");
     volumes.rollback(snapshot);
     assertEquals(
         List.of(new ConfigureSchedule(directory, "second", HOUR_MS, 1, "7d", 0)), schedules());
     volumes.remove(snapshot);
-    fs.unlink(directory, "second"); // like a client that may not remove the schedule
+    volumes.remove(volume);
     volumes.create(volume, 1 << 20, "");
     assertEquals(List.of(), schedules());
   }

@@ -4,12 +4,14 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.DataRange;
+import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
+import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeReply;
@@ -22,6 +24,8 @@ import dev.ashlar.volume.engine.MapComparison;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.VolumeDirectory;
 import dev.ashlar.volume.inspection.VolumeDiff;
+import dev.ashlar.volume.lease.Holder;
+import dev.ashlar.volume.lease.RowLeases;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.reclaim.VolumeReclaimer;
@@ -161,6 +165,15 @@ abstract class StoreFixture extends VolumeClusterFixture {
   /** The base that the last footer of a log names. */
   LogBase baseOf(String log) throws AshlarException {
     return LogHead.read(catalog().access(name(log), volumes.identity(name(log)))).base();
+  }
+
+  /** Opens the log of a volume as its writer, which can put any bytes into it. */
+  static FileHandle leaseLog(AshlarFileSystem writer, VolumeRef volume) throws AshlarException {
+    Catalog catalog = new Catalog(writer, RealWorld.INSTANCE);
+    VolumeRow row = catalog.requireRow(volume, catalog.get(volume).inode()).row();
+    return new RowLeases(new Holder(catalog, "test"), row.id(), row.log(), 0)
+        .acquire(AttachmentCommand.Purpose.WRITE)
+        .handle();
   }
 
   boolean isStub(String snapshot) throws AshlarException {

@@ -1,20 +1,20 @@
 package dev.ashlar.cluster;
 
-import static dev.ashlar.protocol.internal.volume.VolumeFiles.WRITER_ATTRIBUTE;
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
-import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.volume.attachment.Leases;
+import dev.ashlar.volume.catalog.Catalog;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.lease.Holder;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -119,24 +119,61 @@ class VolumeNamesTest {
     assertFalse(Files.exists(copy.resolve(".volumes")));
     run("sync :/ " + copy + " --exclude /.volumes").mustSucceed();
     run("rm --yes /.volumes/a-idle").mustSucceed();
+    rig.volumeFails("info a-idle", 1, "does not exist");
   }
 
   @Test
   void aVolumeThatOnlyTheCleanerHoldsIsNotCalledAttached() throws IOException {
     rig.volume("create cleaned 1m");
     try (AshlarFileSystem fs = cluster.connect()) {
-      Attr log = fs.resolve("/.volumes/cleaned").attr();
-      long directory = fs.resolve("/.volumes").attr().inode();
+      VolumeRef name = new VolumeRef("cleaned", "");
+      Catalog catalog = new Catalog(fs, RealWorld.INSTANCE);
       VolumeGuard guard = new VolumeGuard(fs);
-      try (var _ = fs.open(log.inode(), OpenMode.WRITE)) {
-        fs.setxattr(log.inode(), WRITER_ATTRIBUTE, "1 a gateway".getBytes(UTF_8), false, false);
-        assertThrows(AshlarException.class, () -> guard.checkUnused(directory, "cleaned"));
-        fs.setxattr(
-            log.inode(), WRITER_ATTRIBUTE, "2:1 background cleaner".getBytes(UTF_8), false, false);
-        guard.checkUnused(directory, "cleaned");
+      try (var _ = StoreFixture.leaseLog(fs, name)) {
+        assertThrows(
+            AshlarException.class, () -> guard.checkUnused(catalog.directory(), "cleaned"));
+      }
+      try (var _ =
+          new Leases(new Holder(catalog, "test"))
+              .tryClean(name, catalog.get(name).inode())
+              .orElseThrow()) {
+        guard.checkUnused(catalog.directory(), "cleaned");
       }
     }
     rig.volume("rm cleaned");
+  }
+
+  @Test
+  void fileCommandsNameTheVolumeOfAnInternalFile() throws IOException {
+    rig.volume("import ./image stored");
+    rig.volume("snapshot stored@s");
+    rig.volume("clone stored@s offspring");
+    assertRefused("rm --yes /.volumes/offspring", "is a clone");
+    assertRefused("cp /.volumes/stored /.volumes/twin", "ashlar volume snapshot");
+    run("cp /.volumes/stored@s /.volumes/twin").mustSucceed();
+
+    String index;
+    String removed;
+    try (AshlarFileSystem fs = cluster.connect()) {
+      Catalog catalog = new Catalog(fs, RealWorld.INSTANCE);
+      VolumeRow row =
+          catalog.row(catalog.get(new VolumeRef("stored", "")).inode()).orElseThrow().row();
+      index = StoreFixture.pathOf(catalog.store(row.content().newest().store()).files().getFirst());
+      removed = "/.volumes/.volume-" + row.id();
+    }
+    for (String command : List.of("rm --yes %s", "mv %s /x", "put ./image %s")) {
+      assertRefused(command.formatted(index), "snapshots of volume stored");
+    }
+    assertRefused("cp " + index + " /.volumes/x", "internal file");
+    assertRefused("cat " + index, "'ashlar volume export'");
+
+    rig.volume("rm stored --with-snapshots");
+    assertRefused("mv " + removed + "@s /x", "removed volume stored");
+    String remedy =
+        run("rm --yes " + removed).err().replaceFirst("(?s).*'ashlar volume (rm [^']*)'.*", "$1");
+    rig.volume(remedy);
+    assertFalse(rig.volume("list --removed").contains("stored"));
+    assertIntact("offspring", "twin");
   }
 
   private Shell.Result run(String command) {
@@ -197,27 +234,5 @@ class VolumeNamesTest {
     assertIntact("new", "new@s");
     assertTrue(rig.volume("info child").contains("new@s"));
     rig.volumeFails("info old@s", 1, "does not exist");
-  }
-
-  @Test
-  void anInterruptedRenameIsFinishedByRepeatingIt() throws IOException {
-    rig.volume("import ./image before");
-    rig.volume("snapshot before@1");
-    rig.volume("snapshot before@2");
-    try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
-      long directory = fs.resolve("/.volumes").attr().inode();
-      fs.setxattr(
-          fs.lookup(directory, "before").inode(),
-          "system.volume.renamed-from",
-          "before".getBytes(StandardCharsets.UTF_8),
-          false,
-          false);
-      fs.rename(directory, "before", directory, "after", true, false);
-      fs.rename(directory, "before@1", directory, "after@1", true, false);
-    }
-    rig.volumeFails("create before 1m", 1, "ashlar volume rename before after");
-    rig.volume("rename before after");
-    assertIntact("after", "after@1", "after@2");
-    rig.volume("create before 1m");
   }
 }

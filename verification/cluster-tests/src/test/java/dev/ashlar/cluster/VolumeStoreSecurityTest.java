@@ -1,35 +1,48 @@
 package dev.ashlar.cluster;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
-import dev.ashlar.client.DataRange;
+import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.OpenMode;
-import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.files.OpenFile;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.TreeSet;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
 
 /** What the credentials of one volume can do to the store that it shares. */
 @Tag("extended")
@@ -72,14 +85,16 @@ class VolumeStoreSecurityTest extends StoreFixture {
             () -> new VolumeReclaimer(guest, RealWorld.INSTANCE).round(), ErrorCode.PERMISSION);
     long directory = fs.resolve("/.volumes").attr().inode();
     for (MasterReply.Entry entry : entries()) {
-      if (entry.name().startsWith("vm@")) {
+      if (entry.name().startsWith("vm@") || entry.name().startsWith(VolumeFiles.STORE_PREFIX)) {
         assertThrows(AshlarException.class, () -> guest.open(entry.attr().inode(), OpenMode.WRITE));
         assertThrows(AshlarException.class, () -> guest.unlink(directory, entry.name()));
       }
     }
     own.snapshot(name("vm@third"));
     absorbAll();
-    guest.unlink(directory, "vm");
+    try (FileHandle log = leaseLog(guest, name("vm"))) {
+      guest.truncate(log, 0);
+    }
 
     own.remove(name("vm@third"));
     for (int i = 0; i < 10; i++) {
@@ -99,14 +114,8 @@ class VolumeStoreSecurityTest extends StoreFixture {
         write(volume, tags, block, 1, 2);
       }
     }
-    volumes.snapshot(name("db@z"), Duration.ofHours(1));
     AshlarFileSystem guest = guest("db");
-    long directory = fs.resolve("/.volumes").attr().inode();
-    long forged =
-        guest
-            .cloneFile(volumes.identity(name("db@z")), directory, "db@a", StageOptions.DEFAULT)
-            .inode();
-    try (OpenFile file = new OpenFile(guest, forged)) {
+    try (OpenFile file = new OpenFile(guest, leaseLog(guest, name("db")))) {
       ByteBuffer block = ByteBuffer.allocate(BLOCK);
       long at = -BLOCK;
       while (block.getInt(0) != 2 || block.getInt(4) != 1_000) {
@@ -115,19 +124,45 @@ class VolumeStoreSecurityTest extends StoreFixture {
       }
       file.write(at, block.clear().putInt(0, 666));
       file.sync();
+      volumesOf(guest).snapshot(name("db@a"));
+      file.write(at, block.clear().putInt(0, 2));
+      file.sync();
     }
+    volumes.snapshot(name("db@z"), Duration.ofHours(1));
     absorbAll();
     verify("db@z", tags);
   }
 
   @Test
-  void credentialsOfAVolumeRemoveItsStoreWithIt() throws IOException {
+  void storeGoesOnceLimitedCredentialsHaveRemovedItsVolume() throws IOException {
     var _ = createFilled("gone", 16);
     volumes.snapshot(name("gone@s1"));
     absorbAll();
-    new VolumeService(guest("gone"), RealWorld.INSTANCE, "guest", Duration.ofSeconds(30))
-        .removeWithSnapshots(name("gone"));
-    assertTrue(entries().stream().noneMatch(entry -> entry.name().startsWith("gone")));
+    String store = ".store-%x-".formatted(baseOf("gone@s1").store());
+    volumesOf(guest("gone")).removeWithSnapshots(name("gone"));
+    roundsUntil(
+        "the store to go",
+        () -> entries().stream().noneMatch(entry -> entry.name().startsWith(store)));
+  }
+
+  private static VolumeService volumesOf(AshlarFileSystem client) {
+    return new VolumeService(client, RealWorld.INSTANCE, "guest", Duration.ofSeconds(30));
+  }
+
+  /** Runs rounds of the job while a command waits for it. */
+  private void withJob(Executable command) throws IOException {
+    try (ExecutorService thread = Executors.newSingleThreadExecutor()) {
+      Future<?> done = thread.submit(() -> assertDoesNotThrow(command));
+      roundsUntil("the command to end", done::isDone);
+      assertDoesNotThrow(() -> done.get());
+    }
+  }
+
+  private static void verifyWith(AshlarFileSystem client, String volume, int[] tags)
+      throws AshlarException {
+    try (AttachedVolume attached = volumesOf(client).attachReadOnly(name(volume), MEMORY)) {
+      verify(attached, tags, volume);
+    }
   }
 
   @Test
@@ -190,41 +225,171 @@ class VolumeStoreSecurityTest extends StoreFixture {
     }
     absorbAll();
     AshlarFileSystem alice = guest("alice");
-    try (AttachedVolume volume =
-        new VolumeService(alice, RealWorld.INSTANCE, "alice", Duration.ofSeconds(30))
-            .attach(name("alice"), MEMORY)) {
-      verify(volume, states.get("alice"), "alice");
-    }
-    // Without links of its own, a volume gets none of the others, whoever attaches it.
-    AshlarFileSystem bob = guest("bob");
-    for (MasterReply.Entry entry : entries()) {
-      if (entry.name().startsWith("bob@.index")) {
-        bob.unlink(fs.resolve("/.volumes").attr().inode(), entry.name());
-      }
-    }
-    assertThrows(AshlarException.class, () -> volumes.attach(name("bob"), MEMORY));
-    Set<Integer> readable = new TreeSet<>();
-    for (MasterReply.Entry entry : entries()) {
-      Calls.attempt(() -> collectTags(alice, entry.attr().inode(), readable), ErrorCode.PERMISSION);
-    }
-    assertTrue(
-        readable.containsAll(Set.of(1, 11)) && !readable.contains(12) && !readable.contains(13));
+    withJob(() -> verifyWith(alice, "alice", states.get("alice")));
+    Set<Integer> readable =
+        new BlockHunt(fs, alice)
+            .everything().stream().map(BlockHunt.Block::tag).collect(Collectors.toSet());
+    assertEquals(Set.of(1, 11), readable);
     volumes.removeWithSnapshots(name("bob"));
   }
 
-  /** Collects the numbers of a file's blocks that are the tenth block of a volume. */
-  private static void collectTags(AshlarFileSystem fs, long inode, Set<Integer> tags)
-      throws AshlarException {
+  @Test
+  void cloneThatAsksForEverythingFindsOnlyItsOwnBlocks() throws IOException {
+    Random random = Seed.random();
+    int[] base = createFilled("base", 2 * BLOCKS);
+    volumes.snapshot(name("base@private"));
+    scatter("base", base, 2, random);
+    volumes.snapshot(name("base@clean"));
+    int[] clean = base.clone();
+    scatter("base", base, 3, random);
+    volumes.snapshot(name("base@later"));
+    for (int tag = 4; tag <= 6; tag++) { // garbage, once its snapshots are removed
+      overwrite("base", base, 0, base.length, tag);
+      volumes.snapshot(name("base@junk" + tag));
+    }
+    var _ = fs.snapshots().create(catalog().directory(), "logs");
+    absorbAll();
+    volumes.cloneSnapshot(name("base@clean"), name("tenant"));
+    volumes.cloneSnapshot(name("base@clean"), name("sibling"));
+    scatter("sibling", clean.clone(), 7, random);
+    volumes.snapshot(name("sibling@s"));
+    volumes.snapshot(name("tenant@start"));
+    int[] own = clean.clone();
+    scatter("tenant", own, 8, random);
+    volumes.snapshot(name("tenant@own"));
+    absorbAll();
+    var _ = fs.snapshots().create(Attr.ROOT, "stores");
+
+    AshlarFileSystem tenant = guest("tenant");
+    Set<BlockHunt.Block> visible = BlockHunt.blocksOf(clean, own);
+    Set<BlockHunt.Block> secrets = new BlockHunt(fs, fs).inFiles();
+    secrets.removeAll(visible);
+    assertTrue(secrets.stream().map(BlockHunt.Block::tag).toList().containsAll(List.of(1, 3, 7)));
+    assertTrue(visible.containsAll(new BlockHunt(fs, tenant).everything()), "before its grants");
+
+    withJob(() -> verifyWith(tenant, "tenant", own));
+    try (AttachedVolume attached = volumesOf(tenant).attach(name("tenant"), MEMORY)) {
+      verify(attached, own, "tenant");
+      assertEquals(visible, new BlockHunt(fs, tenant).everything());
+
+      fs.snapshots().delete(catalog().directory(), "logs");
+      fs.snapshots().delete(Attr.ROOT, "stores");
+      long lane = storeFiles("base", StoreFileRow.Kind.LANE).getFirst().file().inode();
+      long written = fs.getattr(lane).size();
+      volumes.rollback(name("base@later"));
+      for (int tag = 4; tag <= 6; tag++) {
+        volumes.remove(name("base@junk" + tag));
+      }
+      roundsUntil("a sweep to move all blocks of the origin", () -> firstDataOf(lane) >= written);
+      verify(attached, own, "tenant");
+    }
+    var _ = fs.snapshots().create(catalog().directory(), "swept");
+    assertEquals(visible, new BlockHunt(fs, tenant).everything());
+    verifyWith(tenant, "tenant", own);
+    verifyWith(tenant, "tenant@start", clean);
+    fs.snapshots().delete(catalog().directory(), "swept");
+  }
+
+  private long firstDataOf(long inode) throws AshlarException {
     try (FileReader file = fs.reader(inode)) {
-      for (DataRange range : file.dataRanges(0, file.size(), 1_000)) {
-        ByteBuffer data = ByteBuffer.allocate((int) range.length());
-        var _ = file.read(range.offset(), data);
-        for (int at = 0; at < range.length(); at += BLOCK) {
-          if (data.getInt(at + 4) == 9) {
-            tags.add(data.getInt(at));
-          }
-        }
+      return file.dataRanges(0, file.size(), 1).getFirst().offset();
+    }
+  }
+
+  /** Overwrites short runs, which add up to about a third of a volume. */
+  private void scatter(String volume, int[] tags, int tag, Random random) throws AshlarException {
+    try (AttachedVolume attached = volumes.attach(name(volume), MEMORY)) {
+      for (int block = 0; block < tags.length - 8; block += 8 + random.nextInt(12)) {
+        write(attached, tags, block, 1 + random.nextInt(8), tag);
       }
     }
+  }
+
+  @Test
+  void credentialsForAPrefixReadClonesOfDifferentSnapshots() throws IOException {
+    int[] tags = createFilled("golden", 64);
+    AshlarFileSystem host =
+        own(
+            cluster.connect(
+                cluster.issue(PeerIdentity.of("pve", IdentityRole.CLIENT).withVolume("pve-*"))));
+    for (int version = 2; version <= 3; version++) {
+      String clone = "pve-" + version;
+      overwrite("golden", tags, 10, 10, version);
+      volumes.snapshot(name("golden@v" + version));
+      absorbAll();
+      volumes.cloneSnapshot(name("golden@v" + version), name(clone));
+      withJob(() -> verifyWith(host, clone, tags));
+    }
+  }
+
+  @Test
+  void cloneFromASnapshotOfTheDirectoryGetsNoOverwrittenBlock() throws IOException {
+    int[] tags = createFilled("source", 64);
+    volumes.snapshot(name("source@private"));
+    absorbAll();
+    overwrite("source", tags, 0, 20, 2);
+    overwrite("source", tags, 0, 30, 3);
+    var _ = fs.snapshots().create(catalog().directory(), "nightly");
+    withJob(() -> volumes.cloneSnapshot(name("source@nightly"), name("restored")));
+    fs.snapshots().delete(catalog().directory(), "nightly");
+
+    AshlarFileSystem guest = guest("restored");
+    withJob(() -> verifyWith(guest, "restored", tags));
+    assertEquals(BlockHunt.blocksOf(tags), new BlockHunt(fs, guest).everything());
+  }
+
+  @Test
+  @Tag("slow")
+  void limitedCredentialsSalvageAClone() throws Exception {
+    int[] tags = createFilled("sound", 64);
+    volumes.snapshot(name("sound@s"));
+    absorbAll();
+    volumes.cloneSnapshot(name("sound@s"), name("hurt"));
+    overwrite("hurt", tags, 0, 10, 2);
+    AshlarFileSystem guest = guest("hurt");
+
+    loseEndOf("hurt");
+    withJob(() -> assertTrue(volumesOf(guest).salvage(name("hurt"), true, _ -> {}).isPresent()));
+    withJob(() -> verifyWith(guest, "hurt", tags));
+    volumes.remove(name("hurt"));
+  }
+
+  @Test
+  @Tag("slow")
+  void snapshotThatCannotBeAbsorbedIsRescuedAsItsRefusalSays(@TempDir Path dir) throws Exception {
+    int[] tags = createFilled("torn", 64);
+    overwrite("torn", tags, 0, 10, 2);
+    volumes.snapshot(name("torn@s"));
+    loseEndOf("torn@s");
+
+    Shell.Result refusal = ashlar("ashlar volume clone torn@s saved");
+    assertEquals(1, refusal.exit());
+    List<String> commands =
+        Pattern.compile("'(ashlar [^']*)'")
+            .matcher(refusal.err())
+            .results()
+            .map(found ->
+                found
+                    .group(1)
+                    .replace("FILE", dir.resolve("image").toString())
+                    .replace("NEW", "saved"))
+            .toList();
+    assertEquals(2, commands.size(), refusal::err);
+    assertTrue(ashlar(commands.getFirst()).err().contains("is damaged"));
+    ashlar(commands.getLast()).mustSucceed();
+    verify("saved", tags);
+    volumes.removeWithSnapshots(name("torn"));
+  }
+
+  /** Destroys the checkpoint that the last writer has left, which has no data. */
+  private void loseEndOf(String name) throws Exception {
+    Attr log = catalog().get(name(name));
+    new ChunkLoss(cluster, fs).destroy(log, log.size() - 1);
+  }
+
+  private Shell.Result ashlar(String line) {
+    String words =
+        line.substring("ashlar ".length()) + " --credentials " + fs.credentials().directory();
+    return cluster.run(words.split(" ", -1));
   }
 }
