@@ -8,7 +8,6 @@ import dev.ashlar.protocol.internal.job.Job;
 import dev.ashlar.protocol.internal.storage.WriteTuning;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.MonitorRequest.VolumeBacklog;
 import dev.ashlar.protocol.message.WorkShare;
 import dev.ashlar.volume.reclaim.VolumeReclaimer;
@@ -39,14 +38,7 @@ public final class BackgroundReclamation implements Job {
     WorkShare share = shares.get();
     pause = reclaimer.roundOf(share);
     backlogs = reclaimer.backlogs();
-    var _ =
-        admin.monitor(
-            new MonitorRequest.ReportVolumes(
-                reclaimer.totals(),
-                reclaimer.unallocatedSsdBytes(),
-                backlogs.stream().limit(MonitorRequest.ReportVolumes.MAX_BACKLOGS).toList(),
-                share),
-            MasterReply.Done.class);
+    var _ = admin.monitor(reclaimer.report(share), MasterReply.Done.class);
   }
 
   @Override

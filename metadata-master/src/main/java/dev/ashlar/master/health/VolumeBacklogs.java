@@ -14,6 +14,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.LongSupplier;
 import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -61,7 +62,8 @@ public final class VolumeBacklogs {
                   sum(each -> each.totals().usedBytes())),
               sum(ReportVolumes::unallocatedSsdBytes),
               List.of(),
-              null);
+              null,
+              0);
     }
   }
 
@@ -74,11 +76,22 @@ public final class VolumeBacklogs {
     return totals;
   }
 
-  private synchronized List<VolumeBacklog> current() {
+  private Stream<ReportVolumes> recent() {
     return reports.values().stream()
         .filter(each -> clockNs.getAsLong() - each.atNs <= LIFETIME.toNanos())
-        .flatMap(each -> each.report.backlogs().stream())
-        .toList();
+        .map(Received::report);
+  }
+
+  private synchronized List<VolumeBacklog> current() {
+    return recent().flatMap(report -> report.backlogs().stream()).toList();
+  }
+
+  /**
+   * The part of the capacity that the garbage of all volumes takes, as far as running jobs know of
+   * it.
+   */
+  public synchronized int garbagePermille() {
+    return recent().mapToInt(ReportVolumes::garbagePermille).sum();
   }
 
   /** The volumes of a device class whose writes wait instead of failing if that class is full. */

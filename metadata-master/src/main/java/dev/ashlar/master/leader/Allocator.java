@@ -9,6 +9,8 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.SpacePressure;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.SpaceHolders;
+import dev.ashlar.master.state.catalog.StoreTable;
+import dev.ashlar.master.state.catalog.VolumeTable;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -19,6 +21,7 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.JournalCommand;
+import dev.ashlar.protocol.message.StoreFileRow;
 import java.util.Optional;
 
 /**
@@ -33,7 +36,8 @@ public record Allocator(
     SafetySnapshotExpiry safetySnapshots,
     JournalService journals,
     DeletionWait deletions,
-    KeptVolumeWait keptVolumes) {
+    KeptVolumeWait keptVolumes,
+    VolumeGarbageWait garbage) {
 
   /** Whether a command must pass {@link #fill} before it is proposed. */
   public static boolean needsPlacement(Command command) {
@@ -69,7 +73,13 @@ public record Allocator(
       }
     }
     try {
-      return place(command, acceptsNarrow);
+      Command placed = place(command, acceptsNarrow);
+      if (command instanceof ExtentCommand.AllocateChunks a
+          ? !a.allocation().useReserve()
+          : command instanceof Command.Stage m && m.chunks() > 0) {
+        garbage.notePlaced();
+      }
+      return placed;
     } catch (AshlarException e) {
       metadata.barrier();
     }
@@ -94,7 +104,16 @@ public record Allocator(
                 if (acceptsNarrow) {
                   groups.refuseIfNarrowIsSafer(policy, a.useReserve());
                 }
-                return groups.groups(policy, a, mayWait);
+                // Only the job writes an index, and always with the reserve.
+                StoreFileRow file =
+                    a.useReserve()
+                        ? metadata
+                            .read(t -> Optional.ofNullable(new StoreTable(t).file(inodeOf(m))))
+                            .orElse(null)
+                        : null;
+                return file != null && file.kind() == StoreFileRow.Kind.INDEX
+                    ? groups.groupsOfIndex(policy, a, mayWait, file)
+                    : groups.groups(policy, a, mayWait);
               });
       case Command.Stage m -> new StageAllocations(metadata, groups).fill(m, acceptsNarrow);
       default -> command;
@@ -144,10 +163,28 @@ public record Allocator(
     if (full && !useReserve && pressure.isShort() && keptVolumes.shouldRetry()) {
       return new AshlarException(ErrorCode.RETRY, "The space of removed volumes is being freed", e);
     }
+    // A volume goes on in the reserve, and waits for its garbage by itself.
+    if (full && !useReserve && !writesVolume(command) && garbage.shouldRetry()) {
+      return new AshlarException(ErrorCode.RETRY, "The garbage of volumes is being removed", e);
+    }
     if (full) {
       String holders = metadata.read(SpaceHolders::describe);
       return new AshlarException(e.code(), e.getMessage() + holders, e);
     }
     return e;
+  }
+
+  private boolean writesVolume(Command command) {
+    return metadata.read(t -> new VolumeTable(t).file(inodeOf(command)) != null);
+  }
+
+  /** The file that gets the space; 0 for a new one. */
+  private static long inodeOf(Command command) {
+    return switch (command) {
+      case ExtentCommand.AllocateChunks m -> m.inode();
+      case CommitFiles m -> m.inode();
+      case JournalCommand.OpenJournal m -> m.inode();
+      default -> 0;
+    };
   }
 }

@@ -137,6 +137,10 @@ public final class HealthEvaluator {
     return new MasterReply.Done();
   }
 
+  int volumeGarbagePermille() {
+    return backlogs.garbagePermille();
+  }
+
   void explainWith(BlockedPorts latest) {
     blockedPorts = latest;
   }

@@ -300,7 +300,8 @@ public final class Leader {
             safetySnapshots,
             journals,
             deletions,
-            new KeptVolumeWait(metadata));
+            new KeptVolumeWait(metadata),
+            new VolumeGarbageWait(health::volumeGarbagePermille, clock));
     journalGate = new JournalGate(journals, world);
     health.register(_ -> journals.healthReasons());
     MisplacedBlocks misplaced = new MisplacedBlocks();

@@ -9,14 +9,19 @@ import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.function.LongFunction;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
@@ -133,6 +138,16 @@ public final class Placement {
    */
   public long[] choose(Policy policy, int count, long[] avoid, RandomGenerator random)
       throws AshlarException {
+    List<Choice> pool = pool(policy, avoid);
+    long[] chosen = new long[count];
+    for (int i = 0; i < count; i++) {
+      chosen[i] = selector.select(policy, pool, this::load, random).group.id();
+      handedOut.merge(chosen[i], 1, Integer::sum);
+    }
+    return chosen;
+  }
+
+  private List<Choice> pool(Policy policy, long[] avoid) throws AshlarException {
     List<Choice> all = choices(policy);
     List<Choice> pool =
         avoid.length > 0
@@ -141,12 +156,35 @@ public final class Placement {
     if (pool.isEmpty()) {
       throw noGroupError(policy);
     }
-    long[] chosen = new long[count];
-    for (int i = 0; i < count; i++) {
-      chosen[i] = selector.select(policy, pool, this::load, random).group.id();
-      handedOut.merge(chosen[i], 1, Integer::sum);
-    }
-    return chosen;
+    return pool;
+  }
+
+  /**
+   * Like {@link #choose}, for one of two files that have the same content. Each gets one group, and
+   * the two have as few disks and hosts in common as the groups allow.
+   *
+   * @param pair is the same for both files, and spreads different pairs over the groups
+   */
+  public long[] chooseApart(Policy policy, int count, long[] avoid, long pair, boolean second)
+      throws AshlarException {
+    List<GroupRow> pool = pool(policy, avoid).stream().map(choice -> choice.group).toList();
+    Comparator<GroupRow> shuffled =
+        Comparator.comparingLong(group -> new SplittableRandom(31 * pair + group.id()).nextLong());
+    GroupRow first = Collections.min(pool, shuffled);
+    GroupRow chosen =
+        !second
+            ? first
+            : Collections.min(
+                pool,
+                Comparator.<GroupRow>comparingLong(group -> common(first, group, disk -> disk))
+                    .thenComparingLong(group -> common(first, group, topology::host))
+                    .thenComparing(shuffled));
+    return LongStream.generate(chosen::id).limit(count).toArray();
+  }
+
+  private static long common(GroupRow one, GroupRow other, LongFunction<Object> domain) {
+    Set<Object> used = LongStream.of(one.targets()).mapToObj(domain).collect(Collectors.toSet());
+    return LongStream.of(other.targets()).mapToObj(domain).filter(used::contains).count();
   }
 
   /** Whether all disks of these groups are writable. */

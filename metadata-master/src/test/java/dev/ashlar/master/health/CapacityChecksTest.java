@@ -73,7 +73,7 @@ class CapacityChecksTest {
         new CapacityChecks(
             new Space(3000, 750, 1000, 250, 0, "mirror-3"),
             new Space(300, 75, 100, 25, 0, "mirror-3@ssd"),
-            new ReportVolumes(new Provisioning(2, 400, 100), 60, List.of(), null));
+            new ReportVolumes(new Provisioning(2, 400, 100), 60, List.of(), null, 0));
     assertEquals(new Provisioning(2, 400, 100, 35), checks.provisioning());
     assertEquals(
         List.of("The SSDs are 75% full, and thin volumes can grow by 1 MiB more than is free"),

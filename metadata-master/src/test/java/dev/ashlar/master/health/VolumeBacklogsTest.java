@@ -2,6 +2,8 @@ package dev.ashlar.master.health;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.MonitorRequest.VolumeBacklog;
 import java.time.Duration;
 import java.util.List;
@@ -15,21 +17,21 @@ class VolumeBacklogsTest {
 
   @Test
   void onlyLastingDelaysRaiseAWarning() {
-    backlogs.report(
+    report(
         List.of(
-            new VolumeBacklog("burst", false, true, 59_000, 3, 599_000),
+            new VolumeBacklog("burst", false, true, 59_000, 3, 299_000),
             new VolumeBacklog("slowed", false, true, 61_000, 0, 0),
-            new VolumeBacklog("unabsorbed", false, false, 0, 1, 601_000)));
+            new VolumeBacklog("unabsorbed", false, false, 0, 1, 301_000)));
     assertEquals(
         List.of("slowed", "unabsorbed"),
         backlogs.reasons().stream().map(Problem::subject).toList());
-    backlogs.report(List.of());
+    report(List.of());
     assertEquals(List.of(), backlogs.reasons());
   }
 
   @Test
   void volumesWaitOnlyForTheirOwnClassAndForAJobThatReports() {
-    backlogs.report(
+    report(
         List.of(
             new VolumeBacklog("fast", true, true, 61_000, 0, 0),
             new VolumeBacklog("large", false, true, 0, 0, 0),
@@ -39,5 +41,10 @@ class VolumeBacklogsTest {
     nowNs += Duration.ofSeconds(61).toNanos();
     assertEquals(List.of(), backlogs.awaitingSpace(false));
     assertEquals(List.of(), backlogs.reasons());
+  }
+
+  private void report(List<VolumeBacklog> all) {
+    backlogs.report(
+        new MonitorRequest.ReportVolumes(new HealthReport.Provisioning(0, 0, 0), 0, all, null, 0));
   }
 }

@@ -8,7 +8,6 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.health.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.WorkShare;
 import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.io.IOException;
@@ -60,11 +59,7 @@ class VolumeBacklogTest extends StoreFixture {
 
   private List<String> warningsAfterRound(VolumeReclaimer job) throws AshlarException {
     var _ = job.round();
-    var _ =
-        fs.admin()
-            .monitor(
-                new MonitorRequest.ReportVolumes(job.totals(), 0, job.backlogs(), null),
-                MasterReply.Done.class);
+    var _ = fs.admin().monitor(job.report(WorkShare.ALL), MasterReply.Done.class);
     return fs.admin().health().reasons().stream()
         .filter(reason -> reason.code().equals("VOLUME_CLEANER_BEHIND"))
         .map(HealthReason::message)
@@ -115,12 +110,7 @@ class VolumeBacklogTest extends StoreFixture {
           for (int index = 0; index < jobs.size(); index++) {
             WorkShare share = new WorkShare(index, jobs.size());
             var _ = jobs.get(index).roundOf(share);
-            var _ =
-                fs.admin()
-                    .monitor(
-                        new MonitorRequest.ReportVolumes(
-                            jobs.get(index).totals(), 0, List.of(), share),
-                        MasterReply.Done.class);
+            var _ = fs.admin().monitor(jobs.get(index).report(share), MasterReply.Done.class);
           }
           return catalog().rows().volumes().stream()
               .allMatch(volume -> volume.snapshots().isEmpty());

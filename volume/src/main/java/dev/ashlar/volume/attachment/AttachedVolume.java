@@ -94,7 +94,7 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
       int length = Volume.pieceLength(at, source.remaining() - done);
       ByteBuffer piece = source.slice(source.position() + done, length);
       if (writing != null) {
-        writing.maintenance.throttle(length);
+        writing.maintenance.throttle(at, length);
       }
       change(() -> volume.write(at, piece));
       done += length;

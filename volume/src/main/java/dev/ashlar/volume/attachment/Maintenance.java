@@ -13,6 +13,7 @@ import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.ChangeFeed;
 import dev.ashlar.volume.catalog.LogStatus;
 import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.DefragmentationPass;
 import dev.ashlar.volume.engine.FreeSpace;
 import dev.ashlar.volume.engine.Volume;
@@ -272,8 +273,8 @@ final class Maintenance {
     volume.setDegraded(degraded);
   }
 
-  /** Takes the base that the store's job has announced. */
-  private void followStore(LogStatus status) throws AshlarException {
+  /** Paces the writes, and takes the base that the store's job has announced. */
+  private void followStore(LogStatus status, FreeSpace space) throws AshlarException {
     Layering layering = volume.layering();
     VolumeUse.Pressure pressure = status.pressure();
     if (pressure == VolumeUse.Pressure.NONE) {
@@ -282,7 +283,8 @@ final class Maintenance {
         && storeProgress.expired()) {
       pressure = VolumeUse.Pressure.NONE; // the job has stopped, and cannot take it back
     }
-    throttle.setActive(pressure == VolumeUse.Pressure.OVERLOADED);
+    throttle.update(space, pressure == VolumeUse.Pressure.OVERLOADED);
+
     if (pressure != VolumeUse.Pressure.NONE) {
       layering.expectSpace();
     }
@@ -309,9 +311,19 @@ final class Maintenance {
     return status;
   }
 
-  /** Delays a write while the volume's store cannot keep up. */
-  void throttle(int bytes) throws AshlarException {
-    throttle.admit(bytes);
+  /** Delays a write while garbage is not removed fast enough. */
+  void throttle(long offset, int bytes) throws AshlarException {
+    // A failure is left to the write, which waits it out.
+    throttle.admit(
+        bytes,
+        () ->
+            Calls.orElse(
+                () ->
+                    !volume
+                        .allocation(offset, bytes)
+                        .equals(new BlockDevice.Allocation(bytes, false)),
+                true,
+                ErrorCode.values()));
   }
 
   /** Picks up the free space, and the snapshots and resize requests that other processes made. */
@@ -320,12 +332,12 @@ final class Maintenance {
     SharedLog.Bounds shared = new SharedLog(catalog, log.inode()).bounds(status, confirmClones);
     shared.applyTo(volume);
     bounds = shared;
-    followStore(status);
 
     policy = Policy.parse(status.policy());
     FreeSpace space = catalog.gauge.measure(policy);
     volume.setFreeSpace(space);
     freeBytes = differs(space) ? space.freeBytes() : freeBytes;
+    followStore(status, space);
     long requested = status.requestedBytes();
     if (requested > volume.size()) {
       volume.resize(requested);

@@ -14,6 +14,8 @@ final class PendingDeletions {
   /** Readers must move on, the masters must drop the extents, and the disks must report. */
   private static final long LAG_NS = Duration.ofSeconds(10).toNanos();
 
+  private static final long WRITE_LAG_NS = Duration.ofSeconds(3).toNanos();
+
   private record Deletion(long atNs, long bytes) {}
 
   private final LongSupplier clockNs;
@@ -33,5 +35,14 @@ final class PendingDeletions {
     long now = clockNs.getAsLong();
     deletions.removeIf(deletion -> now - deletion.atNs >= LAG_NS);
     return deletions.stream().mapToLong(Deletion::bytes).sum();
+  }
+
+  /** The part of {@link #bytes} whose copies may be too new for the cluster's figures too. */
+  long newBytes() {
+    long now = clockNs.getAsLong();
+    return deletions.stream()
+        .filter(deletion -> now - deletion.atNs < WRITE_LAG_NS)
+        .mapToLong(Deletion::bytes)
+        .sum();
   }
 }

@@ -116,6 +116,11 @@ public final class StoreKeeper {
     return backlogs.list(inventory);
   }
 
+  /** The part of the capacity that the garbage of the stores takes, as of the last round. */
+  public double garbageShare() {
+    return families.values().stream().mapToDouble(StoreMaintenance::garbageShare).sum();
+  }
+
   /** The data of the base of a volume, as of the last round. */
   public long mappedBytes(long volume) {
     Inventory.Log head = inventory.head(volume);
@@ -157,7 +162,7 @@ public final class StoreKeeper {
 
     Deadline deadline = new Deadline(world, MAX_ROUND);
     for (long id : List.copyOf(families.keySet())) {
-      more |= deadline.expired() || visit(id);
+      more |= deadline.expired() || visit(id, share.count());
     }
     return more;
   }
@@ -179,7 +184,7 @@ public final class StoreKeeper {
     return !volumes.isEmpty();
   }
 
-  private boolean visit(long id) {
+  private boolean visit(long id, int processes) {
     StoreMaintenance family = Objects.requireNonNull(families.remove(id));
     List<StoreMaintenance> sweeping =
         families.values().stream().filter(StoreMaintenance::isSweeping).toList();
@@ -199,7 +204,7 @@ public final class StoreKeeper {
     boolean maySweep =
         sweeping.isEmpty() || (sweeping.size() < MAX_SWEPT_STORES && sweptBytes <= MAX_SWEPT_BYTES);
     try {
-      boolean more = family.round(maySweep);
+      boolean more = family.round(maySweep, sweeping.isEmpty(), processes);
       backlogs.record(id, family.currentPressure());
       failures.remove(id);
       races.remove(id);

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.protocol.message.VolumeUse;
 import dev.ashlar.volume.engine.FreeSpace;
+import dev.ashlar.volume.engine.Headroom;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.store.Store;
@@ -38,6 +39,7 @@ final class StoreMaintenance {
   private final StoreKeeper.Cluster cluster;
   private final Sweeper sweeper;
   private final PendingDeletions deletions;
+  private final Headroom headroom;
   private final LossRepair losses;
   private final StoreHandle handle;
   private final GarbageCollector collector;
@@ -47,9 +49,12 @@ final class StoreMaintenance {
   /** The time that absorbing has taken since the last turn of the sweep. */
   private long absorbedNs;
 
+  private long capacityBytes = 1;
+
   StoreMaintenance(
       long id, Inventory inventory, StoreKeeper.Cluster cluster, PendingDeletions deletions) {
     this.deletions = deletions;
+    headroom = new Headroom(inventory.catalog.world::nanoTime);
     this.id = id;
     this.inventory = inventory;
     this.cluster = cluster;
@@ -69,6 +74,10 @@ final class StoreMaintenance {
     return handle.root().storedBytes();
   }
 
+  double garbageShare() {
+    return (double) sweeper.garbageBytes() / capacityBytes;
+  }
+
   boolean isSweeping() {
     return sweeper.isRunning();
   }
@@ -82,11 +91,14 @@ final class StoreMaintenance {
    * Works for a few seconds at most, and returns whether there is more to do soon.
    *
    * @param maySweep whether the process has the memory to keep one more store open
+   * @param alone whether no other store of the process is being swept, whose copies would need the
+   *     same room
+   * @param processes how many run this job
    */
-  boolean round(boolean maySweep) throws AshlarException {
+  boolean round(boolean maySweep, boolean alone, int processes) throws AshlarException {
     survey();
     absorber.followVolumes();
-    SweepPolicy.Conditions conditions = conditions();
+    SweepPolicy.Conditions conditions = conditions(processes);
     if (!absorber.isRunning()) {
       if (handle.listed().grantees().stream().anyMatch(grantee -> !grantee.complete())) {
         handle.close(); // a guest is waiting, so a sweep gives up what it has not committed
@@ -104,7 +116,10 @@ final class StoreMaintenance {
       // Absorbing makes the garbage, so it must not take the time that removes it.
       Duration turn = TURN.plusNanos(Math.min(2 * absorbedNs, MAX_SWEEP_CREDIT_NS));
       absorbedNs = 0;
-      if (sweeper.isRunning() || (maySweep && sweeper.mayHaveWork(conditions))) {
+      if (sweeper.isRunning()
+          || (maySweep
+              && (alone || conditions.freeShare() >= 2 * SweepPolicy.AMPLE_FREE_SHARE)
+              && sweeper.mayHaveWork(conditions))) {
         more |= sweep(conditions, new Deadline(world, turn));
       }
     }
@@ -179,13 +194,25 @@ final class StoreMaintenance {
     return Policy.parse(handle.listed().files().getFirst().file().policy());
   }
 
-  private SweepPolicy.Conditions conditions() throws AshlarException {
+  private SweepPolicy.Conditions conditions(int processes) throws AshlarException {
     Policy policy = policy();
     FreeSpace space = cluster.space(policy);
+    int segmentFill = Blocks.segmentFill(Store.SEGMENT_BLOCKS, cluster.reserveBytes(policy));
+    long segmentBytes = (long) segmentFill * BLOCK_BYTES;
+    long kept = headroom.update(space);
+    capacityBytes = Math.max(1, space.capacityBytes());
+    // Copies may take half of the headroom, and one segment whenever no earlier ones are about to
+    // be freed.
+    long room =
+        kept == 0
+            ? Long.MAX_VALUE
+            : Math.max(
+                (space.freeBytes() - kept / 2 - deletions.newBytes()) / processes,
+                deletions.bytes() < segmentBytes / 2 ? segmentBytes : 0);
     return new SweepPolicy.Conditions(
-        (double) (space.freeBytes() + deletions.bytes()) / Math.max(1, space.capacityBytes()),
-        space.freeWithReserveBytes(),
-        Blocks.segmentFill(Store.SEGMENT_BLOCKS, cluster.reserveBytes(policy)),
+        (double) (space.freeBytes() + deletions.bytes()) / capacityBytes,
+        Math.min(space.freeWithReserveBytes() / 2, room),
+        segmentFill,
         cluster.isDegraded(),
         heads.values().stream().allMatch(WritableLog::isIdle));
   }

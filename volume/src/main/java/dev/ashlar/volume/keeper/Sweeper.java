@@ -41,7 +41,12 @@ final class Sweeper {
 
   /** The values on which the last decision not to sweep was based. */
   private record Inputs(
-      long freePercent, boolean degraded, boolean idle, boolean rested, boolean overdue) {}
+      long freePercent,
+      boolean hasRoom,
+      boolean degraded,
+      boolean idle,
+      boolean rested,
+      boolean overdue) {}
 
   private final LongSupplier clockNs;
   private final PendingDeletions deletions;
@@ -59,6 +64,7 @@ final class Sweeper {
   private long recheckNs;
   private long recheckPauseNs = MIN_RECHECK_NS;
   private boolean overloaded;
+  private long garbageBytes;
 
   Sweeper(LongSupplier clockNs, PendingDeletions deletions) {
     this.deletions = deletions;
@@ -75,6 +81,11 @@ final class Sweeper {
 
   boolean isFreeingSpace() {
     return sweep != null && sweep.freesSpace();
+  }
+
+  /** As of the last decision about a sweep. */
+  long garbageBytes() {
+    return garbageBytes;
   }
 
   boolean isOverloaded() {
@@ -106,6 +117,7 @@ final class Sweeper {
     long now = clockNs.getAsLong();
     return new Inputs(
         Math.min(26, (long) (100 * conditions.freeShare())),
+        conditions.roomBytes() >= (long) conditions.segmentFill() * BLOCK_BYTES,
         conditions.degraded(),
         conditions.idle(),
         now - restEndNs >= 0,
@@ -121,6 +133,7 @@ final class Sweeper {
     current.update(conditions);
     current.repair(lost);
     overloaded = current.isOverloaded();
+    garbageBytes = current.mostGarbageBytes();
     Sweep running = sweep == null ? start(open, current, inputs) : sweep;
     sweep = running;
     if (running == null) {
@@ -166,7 +179,7 @@ final class Sweeper {
     return deletions.bytes()
         > Math.max(
             4L * conditions.segmentFill() * BLOCK_BYTES,
-            conditions.availableBytes() / (overloaded ? 1 : 2));
+            conditions.roomBytes() * (overloaded ? 2 : 1));
   }
 
   private @Nullable Sweep start(OpenStore open, SweepPolicy current, Inputs inputs)

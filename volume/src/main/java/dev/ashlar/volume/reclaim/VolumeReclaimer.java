@@ -11,6 +11,7 @@ import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.MonitorRequest.VolumeBacklog;
 import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.protocol.message.VolumeRow;
@@ -103,7 +104,7 @@ public final class VolumeReclaimer {
   }
 
   /** How much the volumes on SSDs can still grow, as of the last round. */
-  public long unallocatedSsdBytes() {
+  private long unallocatedSsdBytes() {
     return census.entries().stream()
         .filter(entry -> Policy.parse(entry.file.policy()).ssd())
         .mapToLong(entry -> entry.sizeBytes - usedBytes(entry))
@@ -118,6 +119,26 @@ public final class VolumeReclaimer {
                 .thenComparingLong(VolumeBacklog::unabsorbedMs)
                 .reversed())
         .toList();
+  }
+
+  /** What the leader is to know after a round. */
+  public MonitorRequest.ReportVolumes report(WorkShare share) throws AshlarException {
+    double garbage = stores.garbageShare();
+    for (VolumeCensus.Entry entry : census.entries()) {
+      long bytes = entry.garbageBytes;
+      garbage +=
+          bytes < MIN_GARBAGE_BYTES
+              ? 0
+              : (double) bytes
+                  / Math.max(
+                      1, catalog.gauge.measure(Policy.parse(entry.file.policy())).capacityBytes());
+    }
+    return new MonitorRequest.ReportVolumes(
+        totals(),
+        unallocatedSsdBytes(),
+        backlogs().stream().limit(MonitorRequest.ReportVolumes.MAX_BACKLOGS).toList(),
+        share,
+        (int) (1000 * garbage));
   }
 
   /** The volumes that could not be read or cleaned at the last attempt. */

@@ -59,13 +59,13 @@ public final class SweepPolicy {
    * The state of the cluster and of the volumes.
    *
    * @param freeShare the free space as a share of the capacity
-   * @param availableBytes the free space including the reserve
+   * @param roomBytes the space that copies may take now
    * @param segmentFill the blocks of a new segment, whose copy must fit into the reserve
    * @param degraded whether a copy might have less redundancy than its source
    * @param idle whether the volumes have not been written for a while
    */
   public record Conditions(
-      double freeShare, long availableBytes, int segmentFill, boolean degraded, boolean idle) {}
+      double freeShare, long roomBytes, int segmentFill, boolean degraded, boolean idle) {}
 
   /**
    * The work of one sweep.
@@ -140,6 +140,11 @@ public final class SweepPolicy {
   /** The same, if all that the released epochs may have had to themselves is garbage. */
   public boolean mayBeOverloaded() {
     return garbage() + store.root.suspectBlocks > overloadLimit();
+  }
+
+  /** The garbage, if that includes all that the released epochs may have had to themselves. */
+  public long mostGarbageBytes() {
+    return (garbage() + store.root.suspectBlocks) * BLOCK_BYTES;
   }
 
   private double overloadLimit() {
@@ -221,7 +226,7 @@ public final class SweepPolicy {
   /** Some segments with lost chunks, as many as there is room to copy. */
   private Set<Long> damagedSegments() {
     Set<Long> damaged = new HashSet<>();
-    long room = conditions.availableBytes / BLOCK_BYTES / 4;
+    long room = conditions.roomBytes / BLOCK_BYTES / 2;
     for (Segments.Segment segment : store.segments.all()) {
       if (lost.isInSegment(segment.start)
           && isReadable(segment.start)
@@ -247,7 +252,7 @@ public final class SweepPolicy {
     double excess = garbage() - GOAL_FACTOR * allowed;
     long room =
         Math.min(
-            conditions.availableBytes / BLOCK_BYTES / 2,
+            conditions.roomBytes / BLOCK_BYTES,
             Math.max(
                 store.segments.liveBlocks() / COPY_DIVISOR, (long) FEW_SEGMENTS * Segments.BLOCKS));
     List<Segments.Segment> candidates =

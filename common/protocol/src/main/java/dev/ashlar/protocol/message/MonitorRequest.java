@@ -98,6 +98,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    *
    * @param backlogs at most {@link #MAX_BACKLOGS}, the longest delays first
    * @param share the volumes that it counts; null for all
+   * @param garbagePermille the part of the capacity that their garbage takes
    */
   @Tag(4200)
   @Needs(Privilege.MASTER)
@@ -105,7 +106,8 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
       HealthReport.Provisioning totals,
       long unallocatedSsdBytes,
       List<VolumeBacklog> backlogs,
-      @Nullable WorkShare share)
+      @Nullable WorkShare share,
+      int garbagePermille)
       implements MonitorRequest {
     public static final int MAX_BACKLOGS = 100;
   }

@@ -14,7 +14,9 @@ import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
+import dev.ashlar.protocol.message.StoreFileRow;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -50,14 +52,36 @@ public final class WritableGroups {
 
   /** Implements {@link GroupChooser}. */
   public long[] groups(Policy policy, Allocation a, boolean mayWait) throws AshlarException {
+    return creatingMissing(policy, a, mayWait, () -> choose(policy, a));
+  }
+
+  /** The same for a copy of a store's index, which avoids the disks of the other copy. */
+  public long[] groupsOfIndex(Policy policy, Allocation a, boolean mayWait, StoreFileRow copy)
+      throws AshlarException {
+    return creatingMissing(
+        policy,
+        a,
+        mayWait,
+        () -> {
+          synchronized (this) {
+            return placement(a.useReserve())
+                .of(policy)
+                .chooseApart(policy, a.count(), a.avoidGroups(), copy.store(), copy.number() != 0);
+          }
+        });
+  }
+
+  private long[] creatingMissing(
+      Policy policy, Allocation a, boolean mayWait, Calls.Call<long[], AshlarException> choice)
+      throws AshlarException {
     try {
-      return choose(policy, a);
+      return choice.run();
     } catch (AshlarException e) {
       if (!mayWait) {
         throw e;
       }
       createMissing(policy, a.useReserve());
-      return choose(policy, a);
+      return choice.run();
     }
   }
 
