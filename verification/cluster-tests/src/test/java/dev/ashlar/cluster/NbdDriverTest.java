@@ -80,9 +80,10 @@ class NbdDriverTest {
 
   @Test
   void waitingReadStopsNoOtherAndFailsAfterTheTimeout() throws IOException {
-    rig.sh("cp data holed; truncate -s 8M holed");
-    rig.volume("import ./holed away");
-    guest.sh("volume map away --link away " + SHORT_TIMEOUT + "; dmesg --clear");
+    rig.volume("create away 8m");
+    guest.sh("volume map away --link away " + SHORT_TIMEOUT);
+    // The first open scans for partitions, and holds up all other opens while those reads wait.
+    guest.sh("dd if=data of=away bs=1M oflag=direct conv=nocreat; dmesg --clear");
     List<String> servers = List.of("server-1", "server-2", "server-3");
     servers.forEach(server -> cluster.signal(server, "STOP"));
     try {
