@@ -13,6 +13,7 @@ import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.reclaim.VolumeReclaimer;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,6 +27,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -79,6 +81,7 @@ final class Cluster {
   private final List<VersionWorkload> versions = new ArrayList<>();
   private final List<Workload> versionLoads = new ArrayList<>();
   private final VolumeWorkload volume;
+  private final FamilyWorkload family;
   private final SnapshotWorkload snapshots;
   private final BackupWorkload backups = new BackupWorkload();
   private final ClientConfig clientConfig;
@@ -193,6 +196,35 @@ final class Cluster {
       addGateway("g" + i, newLoad.apply("g" + i, new Random(random.nextLong())));
     }
     add(client("repacker", clientConfig, List.of(Cluster::repack)));
+    family =
+        new FamilyWorkload(
+            new Random(plan.seed()),
+            scheduler.trace(),
+            name -> Objects.requireNonNull(byName.get(name)));
+    if (plan.keepsFamilies()) {
+      addFamily(name -> newLoad.apply(name, new Random(random.nextLong())));
+    }
+  }
+
+  private void addFamily(Function<String, Workload> newLoad) {
+    Workload commands = newLoad.apply(FamilyWorkload.ADMINISTRATOR);
+    add(
+        client(
+            FamilyWorkload.ADMINISTRATOR,
+            clientConfig,
+            List.of((fs, world) ->
+                commands.repeat("change volumes", () -> family.step(fs, world), world))));
+    for (String name : FamilyWorkload.JOBS) {
+      Workload rounds = newLoad.apply(name);
+      add(
+          client(
+              name,
+              clientConfig,
+              List.of((fs, world) -> {
+                VolumeReclaimer job = new VolumeReclaimer(fs, world);
+                rounds.repeat("maintain volumes", () -> family.maintain(job, name, world), world);
+              })));
+    }
   }
 
   private void addGateway(String name, Workload load) {
@@ -318,6 +350,10 @@ final class Cluster {
 
   VolumeWorkload volume() {
     return volume;
+  }
+
+  FamilyWorkload family() {
+    return family;
   }
 
   SnapshotWorkload snapshots() {

@@ -12,6 +12,10 @@ enum Coverage {
   GATEWAY_CRASH,
   /** A check found the first segment of the volume's log reclaimed. */
   VOLUME_CLEANED,
+  VOLUME_CLONED,
+  VOLUME_ROLLED_BACK,
+  /** A check has read a snapshot that the job had absorbed. */
+  SNAPSHOT_READ_FROM_STORE,
   /** A master granted a version lease. */
   VERSION_LEASE,
   /** A disk lost power while it appended to a spare segment. */

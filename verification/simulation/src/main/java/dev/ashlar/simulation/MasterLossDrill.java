@@ -74,6 +74,7 @@ final class MasterLossDrill {
   void run() {
     ClientMachine witness = cluster.auditor(this::rewriteFiles);
     witness.start();
+    cluster.family().allowLoss();
     cluster.loads().forEach(load -> load.setPaused(false));
     pass(MAX_LOSS_NS + random.nextLong(15 * SECOND));
     disturb();

@@ -156,6 +156,13 @@ record Plan(
     return gateways(seed) > 0;
   }
 
+  /**
+   * Whether volumes get snapshots and clones, and the job maintains them and the gateways' volume.
+   */
+  boolean keepsFamilies() {
+    return seed % 4 == 3;
+  }
+
   private static int gateways(long seed) {
     return seed % 2 == 1 ? VolumeWorkload.GATEWAYS : 0;
   }

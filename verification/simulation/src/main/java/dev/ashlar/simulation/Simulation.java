@@ -223,6 +223,9 @@ final class Simulation {
     if (plan.servesVolume()) {
       require("read and write the volume", cluster.volume()::verifyAll);
     }
+    if (plan.keepsFamilies()) {
+      require("read the snapshots and clones of volumes", cluster.family()::verifyAll);
+    }
     if (plan.takesSnapshots()) {
       require("pin a backup", cluster.backups()::backUp);
     }
