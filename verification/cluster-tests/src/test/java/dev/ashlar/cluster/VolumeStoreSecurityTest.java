@@ -17,6 +17,7 @@ import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.StoreCommand;
 import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -29,6 +30,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -236,17 +238,17 @@ class VolumeStoreSecurityTest extends StoreFixture {
   @Test
   void cloneThatAsksForEverythingFindsOnlyItsOwnBlocks() throws IOException {
     Random random = Seed.random();
-    int[] base = createFilled("base", 2 * BLOCKS);
+    int[] base = Arrays.copyOf(createFilled("base", 5 * BLOCKS), BLOCKS);
+    volumes.snapshot(name("base@large")); // without it, most of the first segment is garbage
+    try (AttachedVolume attached = volumes.attach(name("base"), MEMORY)) {
+      attached.trim((long) BLOCKS * BLOCK, 4L * BLOCKS * BLOCK);
+    }
     volumes.snapshot(name("base@private"));
     scatter("base", base, 2, random);
     volumes.snapshot(name("base@clean"));
     int[] clean = base.clone();
     scatter("base", base, 3, random);
     volumes.snapshot(name("base@later"));
-    for (int tag = 4; tag <= 6; tag++) { // garbage, once its snapshots are removed
-      overwrite("base", base, 0, base.length, tag);
-      volumes.snapshot(name("base@junk" + tag));
-    }
     var _ = fs.snapshots().create(catalog().directory(), "logs");
     absorbAll();
     volumes.cloneSnapshot(name("base@clean"), name("tenant"));
@@ -275,12 +277,11 @@ class VolumeStoreSecurityTest extends StoreFixture {
       fs.snapshots().delete(catalog().directory(), "logs");
       fs.snapshots().delete(Attr.ROOT, "stores");
       long lane = storeFiles("base", StoreFileRow.Kind.LANE).getFirst().file().inode();
-      long written = fs.getattr(lane).size();
-      volumes.rollback(name("base@later"));
-      for (int tag = 4; tag <= 6; tag++) {
-        volumes.remove(name("base@junk" + tag));
-      }
-      roundsUntil("a sweep to move all blocks of the origin", () -> firstDataOf(lane) >= written);
+      long first = firstDataOf(lane);
+      volumes.remove(name("base@large"));
+      roundsUntil(
+          "a sweep to empty the first segment",
+          () -> firstDataOf(lane) >= first + StoreCommand.Grant.SEGMENT_BYTES);
       verify(attached, own, "tenant");
     }
     var _ = fs.snapshots().create(catalog().directory(), "swept");
@@ -345,7 +346,7 @@ class VolumeStoreSecurityTest extends StoreFixture {
     volumes.snapshot(name("sound@s"));
     absorbAll();
     volumes.cloneSnapshot(name("sound@s"), name("hurt"));
-    overwrite("hurt", tags, 0, 10, 2);
+    overwriteTwice("hurt", tags);
     AshlarFileSystem guest = guest("hurt");
 
     loseEndOf("hurt");
@@ -358,7 +359,7 @@ class VolumeStoreSecurityTest extends StoreFixture {
   @Tag("slow")
   void snapshotThatCannotBeAbsorbedIsRescuedAsItsRefusalSays(@TempDir Path dir) throws Exception {
     int[] tags = createFilled("torn", 64);
-    overwrite("torn", tags, 0, 10, 2);
+    overwriteTwice("torn", tags);
     volumes.snapshot(name("torn@s"));
     loseEndOf("torn@s");
 
@@ -381,7 +382,12 @@ class VolumeStoreSecurityTest extends StoreFixture {
     volumes.removeWithSnapshots(name("torn"));
   }
 
-  /** Destroys the checkpoint that the last writer has left, which has no data. */
+  /** The volume then has the same content without the end of its log. */
+  private void overwriteTwice(String volume, int[] tags) throws AshlarException {
+    overwrite(volume, tags, 0, 10, 2);
+    overwrite(volume, tags, 0, 10, 2);
+  }
+
   private void loseEndOf(String name) throws Exception {
     Attr log = catalog().get(name(name));
     new ChunkLoss(cluster, fs).destroy(log, log.size() - 1);
