@@ -416,6 +416,28 @@ class VolumeHandoverTest {
 
   @Test
   @Tag("slow")
+  void aWriteThatWaitedInAPausedGatewayDoesNotUndoALaterOne() throws IOException {
+    rig.volume("create overtaken 16m");
+    VolumeRig.Job paused = rig.gateway("a");
+    VolumeRig.Job client = rig.background("exec qemu-io -f raw $(uri a overtaken)"); // no reconnect
+    client.type("read 0 512", "read 512");
+    rig.gateway("b");
+    paused.signal("STOP");
+    long stoppedNs = System.nanoTime();
+    client.type("write -P 1 0 4096", "read 512"); // queued in the socket
+    rig.sh("qemu-io -f raw -c 'write -P 2 0 4k' $(uri b overtaken)");
+    Await.until(
+        "the pause counts",
+        VolumeRig.LIMIT,
+        () -> System.nanoTime() - stoppedNs > Duration.ofSeconds(3).toNanos());
+    paused.signal("CONT");
+
+    client.awaitExit();
+    rig.sh("qemu-io -f raw -c 'read -P 2 0 4k' $(uri b overtaken)");
+  }
+
+  @Test
+  @Tag("slow")
   void theBackgroundCleanerNeitherDelaysAWriterNorFencesAnIdleOne() throws IOException {
     rig.volume("create cleaned 16m");
     VolumeRig.Job gateway = rig.gateway("a");

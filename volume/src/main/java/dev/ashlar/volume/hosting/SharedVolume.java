@@ -255,7 +255,7 @@ final class SharedVolume implements BlockDevice {
       if (terms.mode() == AttachmentRow.Mode.EXCLUSIVE
           && !terms.mapping()
           && pauses.tick()
-          && requireAttached().leaseEpoch() != seenLeaseEpoch) {
+          && mayHaveBeenOverwritten(requireAttached())) {
         revoked.complete("it was written while this gateway stood still");
         requireNotRevoked();
       }
@@ -277,6 +277,10 @@ final class SharedVolume implements BlockDevice {
     } finally {
       transition.unlock();
     }
+  }
+
+  private boolean mayHaveBeenOverwritten(Attachment.Standing standing) {
+    return !standing.wroteLast() && standing.leaseEpoch() != seenLeaseEpoch;
   }
 
   private Attachment.Standing requireAttached() throws AshlarException {

@@ -13,17 +13,19 @@ public interface Attachment extends LeaseSource {
    *
    * @param ended why it can no longer be served; null while it can
    * @param wanted whether another attachment waits for its turn to write
+   * @param wroteLast whether no other has changed the content since its last write
    * @param leaseEpoch that of the latest lease of the log
    * @param timeline changes with each recovery of the masters; empty if the log has no row
    */
   record Standing(
       @Nullable String ended,
       boolean wanted,
+      boolean wroteLast,
       long leaseEpoch,
       long requestedBytes,
       OptionalLong timeline) {
     public static Standing endedBy(String cause) {
-      return new Standing(cause, false, 0, 0, OptionalLong.empty());
+      return new Standing(cause, false, false, 0, 0, OptionalLong.empty());
     }
   }
 

@@ -168,6 +168,7 @@ public final class RowAttachment implements Attachment {
             ? "another client has taken it over, or it was detached by force"
             : null,
         own.filter(AttachmentRow::wanted).isPresent(),
+        known != 0 && volume.use().writer().attachment() == known,
         volume.use().lease().epoch(),
         volume.row().settings().requestedBytes(),
         OptionalLong.of(volume.timeline()));

@@ -200,6 +200,7 @@ public final class TokenAttachment implements Attachment {
     return new Standing(
         null,
         wanted,
+        false,
         0,
         new OldAttributes(catalog.fs, log.inode()).settings().requestedBytes(),
         OptionalLong.empty());
