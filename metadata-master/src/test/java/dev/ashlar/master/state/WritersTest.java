@@ -308,6 +308,8 @@ class WritersTest {
       String refusal = refused(VOLUME_IN_USE, new Gateway("").tryAttach(mode, 0));
       assertTrue(refusal.matches(".*Unmount it .* volume unmap v.* detach --force .*"), refusal);
     }
+    detachByForce();
+    connect("a").write();
   }
 
   @Test

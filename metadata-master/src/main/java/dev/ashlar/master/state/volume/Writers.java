@@ -198,7 +198,10 @@ final class Writers {
     List<AttachmentRow.Fence> added =
         fence(
             !writers.isEmpty()
-                    || (leaseHolder() instanceof AttachmentRow holder && holder.terms().mapping())
+                    || all.stream()
+                        .anyMatch(row ->
+                            row.id() == use().writer().attachment()
+                                && row.terms().mode() != AttachmentRow.Mode.SHARED)
                 ? writers
                 : all.stream()
                     .filter(row ->
