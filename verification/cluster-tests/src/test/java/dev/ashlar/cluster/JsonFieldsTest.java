@@ -27,6 +27,8 @@ import dev.ashlar.protocol.internal.disk.Drive;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.WorkShare;
 import dev.ashlar.torture.Await;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.VolumeHost;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
@@ -154,6 +156,10 @@ class JsonFieldsTest extends DamageFixture {
     unchecked.remove("Errors");
 
     VolumeService volumes = new VolumeService(fs, RealWorld.INSTANCE, "test", LIMIT);
+    VolumeHost host = new VolumeHost(volumes, 32 << 20, true);
+    try (var _ = host.connect(VolumeRef.parse("vm"), false, VolumeClients.named("fenced"))) {
+      run("volume detach --force vm");
+    }
     UnixDomainSocketAddress socket = UnixDomainSocketAddress.of(home.resolve("nbd"));
     try (var _ = NbdServer.start(socket, new VolumeExports(volumes, false, 32 << 20), LIMIT);
         SocketChannel channel = SocketChannel.open(socket)) {
