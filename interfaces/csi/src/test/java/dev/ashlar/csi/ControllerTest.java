@@ -89,7 +89,11 @@ class ControllerTest {
         List.of("volumes", "snapshots", "deleted", "attachments", "directories", "unfinished")) {
       assertEquals(List.of(), new Records(fs, name).keys("", 10), name);
     }
-    assertEquals(List.of("busy"), new Records(fs, "../.volumes").keys("", 10));
+    assertEquals(List.of(VolumeRef.parse("busy")), new BlockStorage(fs).volumes().names());
+    Await.until(
+        "the job has deleted the stores",
+        LIMIT,
+        () -> new Records(fs, "../.volumes").keys("", 10).equals(List.of("busy")));
   }
 
   private static String pathOf(String id) {

@@ -4,8 +4,18 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.AttachmentCommand;
+import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.testing.Ports;
 import dev.ashlar.torture.Await;
+import dev.ashlar.volume.catalog.Catalog;
+import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.hosting.Tickets;
+import dev.ashlar.volume.lease.Holder;
+import dev.ashlar.volume.lease.RowAttachment;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -303,31 +313,37 @@ class VolumeMapTest {
   @Tag("slow")
   void stalledMappingDelaysNoOther() throws IOException {
     rig.sh("./ashlar volume create stalled 256m; ./ashlar volume create quick 8m");
-    String stalled = map("stalled");
+    String stalled = map("stalled --shared");
     String quick = map("quick");
-    rig.gateway("holder");
-    VolumeRig.Job holder =
-        rig.background(
-            "exec qemu-io -f raw -c 'write 0 4k' -c 'sleep 600000' $(uri holder stalled)");
-    Await.until(
-        "the lease",
-        VolumeRig.LIMIT,
-        () ->
-            !rig.sh("./ashlar volume info stalled --json | jq -r .servedBy")
-                .strip()
-                .equals("null"));
-    rig.background("exec dd if=/dev/zero of=" + stalled + " bs=200M count=1 oflag=direct");
-    String waiting =
-        "[ $(awk '{ print $2 }' /sys/block/"
-            + stalled.substring("/dev/".length())
-            + "/inflight) != 0 ]";
-    Await.until(
-        "a request in flight",
-        VolumeRig.LIMIT,
-        () -> rig.sh(waiting + " && echo yes || echo no").strip().equals("yes"));
-    rig.sh(
-        "dd if=data of=" + quick + " bs=1M oflag=direct; ./ashlar volume unmap quick; " + waiting);
-    holder.signal("KILL");
+    try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+      Catalog catalog = new Catalog(fs, RealWorld.INSTANCE);
+      VolumeRow row =
+          catalog.row(catalog.get(VolumeRef.parse("stalled")).inode()).orElseThrow().row();
+      // It shares the volume, but never hands it over.
+      RowAttachment holder =
+          new RowAttachment(
+              new Holder(catalog, "holder"),
+              row.id(),
+              row.log(),
+              Tickets.terms(false, true, false, 0),
+              0);
+      var _ = holder.acquire(AttachmentCommand.Purpose.WRITE);
+      rig.background("exec dd if=/dev/zero of=" + stalled + " bs=200M count=1 oflag=direct");
+      String waiting =
+          "[ $(awk '{ print $2 }' /sys/block/"
+              + stalled.substring("/dev/".length())
+              + "/inflight) != 0 ]";
+      Await.until(
+          "a request in flight",
+          VolumeRig.LIMIT,
+          () -> rig.sh(waiting + " && echo yes || echo no").strip().equals("yes"));
+      rig.sh(
+          "dd if=data of="
+              + quick
+              + " bs=1M oflag=direct; ./ashlar volume unmap quick; "
+              + waiting);
+      holder.close(true);
+    }
   }
 
   @Test

@@ -141,7 +141,7 @@ class VolumeSharingTest extends VolumeClusterFixture {
   }
 
   @Test
-  void theSourceOfAnUnrecordedCloneKeepsSharing() throws IOException {
+  void sharingThatAConversionHasOverestimatedIsNarrowedButKept() throws IOException {
     VolumeRef source = create("source");
     VolumeRef base = VolumeRef.parse("source@base");
     volumes.snapshot(base);
@@ -149,10 +149,15 @@ class VolumeSharingTest extends VolumeClusterFixture {
     long limit = stored() + scatter(source, 60) + SLACK;
     Catalog catalog = volumes.attacher().catalog();
     VolumeRow row = catalog.row(volumes.identity(source)).orElseThrow().row();
-    var _ = catalog.change(new VolumeCommand.NoteSharing(row.id(), row.log(), 0));
+    var _ =
+        catalog.change(
+            new VolumeCommand.NoteSharing(row.id(), row.log(), fs.getattr(row.log()).size()));
     volumes.remove(base);
     long shared = storedAfterCleaning();
     assertTrue(shared <= limit, shared + " > " + limit);
+    assertEquals(
+        row.content().sharedBytes(),
+        catalog.row(row.id()).orElseThrow().row().content().sharedBytes());
   }
 
   @Test
