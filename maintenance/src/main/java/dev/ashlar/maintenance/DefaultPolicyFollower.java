@@ -147,7 +147,8 @@ final class DefaultPolicyFollower implements Job {
       }
       boolean ofVolume = Paths.parent(path).equals(VolumeFiles.DIRECTORY);
       int at = ofVolume ? entry.name().indexOf('@') : -1;
-      if (at >= 0 && !followingVolumes.contains(entry.name().substring(0, at))) {
+      if ((ofVolume && VolumeFiles.storeOf(entry.name()).isPresent()) // it follows its volumes
+          || (at >= 0 && !followingVolumes.contains(entry.name().substring(0, at)))) {
         return false;
       }
       String policy =

@@ -193,9 +193,12 @@ public final class PolicyCommand extends ActionCommand {
         requireSsdSpace(connection, attr, policy);
       }
       long done = reencode(in, files, TreeWalk.Node.root(path, attr), policy, parallel);
-      in.terminal()
-          .out()
-          .println(done + (done == 1 ? " file now uses " : " files now use ") + policy + ".");
+      if (attr.isDirectory()
+          || !new VolumePolicyChange(connection.fs(), in.terminal()).complete(path, attr, policy)) {
+        in.terminal()
+            .out()
+            .println(done + (done == 1 ? " file now uses " : " files now use ") + policy + ".");
+      }
     }
   }
 

@@ -1,7 +1,7 @@
 package dev.ashlar.master.healing;
 
 import dev.ashlar.master.health.Problem;
-import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.catalog.VolumePaths;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.health.HealthCode;
@@ -42,7 +42,8 @@ public record UnreadableData(Kind kind, long chunks, List<Long> files) {
             + (kind.acknowledged ? " whose single copy was acknowledged" : "");
     String examples =
         files.stream()
-            .map(inode -> Inodes.path(t, inode))
+            .flatMap(new VolumePaths(t)::of)
+            .distinct()
             .limit(EXAMPLE_FILES)
             .collect(Collectors.joining(", "));
     Problem problem =

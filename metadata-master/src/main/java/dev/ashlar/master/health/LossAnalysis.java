@@ -3,11 +3,14 @@ package dev.ashlar.master.health;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.catalog.StoreTable;
+import dev.ashlar.master.state.catalog.VolumePaths;
+import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.lease.Journals;
 import dev.ashlar.master.state.lease.Journals.JournalRow;
 import dev.ashlar.master.state.snapshot.Retention;
 import dev.ashlar.master.state.table.Chunks;
-import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
@@ -17,7 +20,9 @@ import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.RiskPage;
 import dev.ashlar.protocol.message.RiskPage.Cursor;
+import dev.ashlar.protocol.message.StoreFileRow;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -32,6 +37,7 @@ import java.util.stream.LongStream;
  */
 public final class LossAnalysis {
   private static final int EXAMPLE_FILES = 10;
+  private static final int MAX_INDEX_EXTENTS = 16_384;
   private static final long JOURNALS = Long.MAX_VALUE;
 
   private final Tables t;
@@ -116,7 +122,7 @@ public final class LossAnalysis {
       if (losesLastReadable || (survives(journal, recoverable) && awaitsAny(journal, disks))) {
         chunks++;
         if (files.size() < EXAMPLE_FILES) {
-          files.add(Inodes.path(t, journal.inode()));
+          files.add(new VolumePaths(t).example(journal.inode()));
         }
       }
     }
@@ -125,8 +131,12 @@ public final class LossAnalysis {
 
   private void addExamples(ChunkRow chunk, Set<String> paths) {
     if (paths.size() < EXAMPLE_FILES) {
-      files(chunk, 0, EXAMPLE_FILES - paths.size())
-          .forEach(inode -> paths.add(Inodes.path(t, inode)));
+      paths.addAll(
+          files(chunk, 0, EXAMPLE_FILES).stream()
+              .flatMap(new VolumePaths(t)::of)
+              .distinct()
+              .limit(EXAMPLE_FILES - paths.size())
+              .toList());
     }
   }
 
@@ -189,6 +199,8 @@ public final class LossAnalysis {
   public RiskPage unreadable(Set<Long> disks, Cursor from, int maxChunks, int maxFiles) {
     LongPredicate kept = disk -> !disks.contains(disk);
     Set<RiskPage.File> files = new LinkedHashSet<>();
+    record Affected(long inode, boolean already) {}
+    Set<Affected> seen = new HashSet<>();
     long affected = 0;
     int chunksLeft = maxChunks;
     int filesLeft = maxFiles;
@@ -211,7 +223,14 @@ public final class LossAnalysis {
             return new RiskPage(
                 List.copyOf(files), affected, new Cursor(group.id(), chunk.chunk(), inode));
           }
-          files.add(new RiskPage.File(Inodes.path(t, inode), alreadyUnreadable));
+          if (seen.add(new Affected(inode, alreadyUnreadable))
+              && !isSpare(inode, readable.and(kept))) {
+            boolean already = alreadyUnreadable && !isSpare(inode, readable);
+            new VolumePaths(t)
+                .of(inode)
+                .forEach(path -> files.add(new RiskPage.File(path, already)));
+            filesLeft = files.size() < maxFiles ? filesLeft : 0;
+          }
         }
         affected++;
       }
@@ -223,11 +242,40 @@ public final class LossAnalysis {
         if (filesLeft-- == 0) {
           return new RiskPage(List.copyOf(files), affected, new Cursor(JOURNALS, journal.id(), 0));
         }
-        files.add(new RiskPage.File(Inodes.path(t, journal.inode()), !survives(journal, readable)));
+        files.add(
+            new RiskPage.File(
+                new VolumePaths(t).example(journal.inode()), !survives(journal, readable)));
         affected++;
       }
     }
     return new RiskPage(List.copyOf(files), affected, null);
+  }
+
+  /**
+   * Whether volumes can do without a file of their store: a frozen log, which only the job reads,
+   * or a copy of the index while the other one is whole.
+   */
+  private boolean isSpare(long inode, LongPredicate usable) {
+    StoreTable stores = new StoreTable(t);
+    StoreFileRow file = stores.file(inode);
+    if (file == null || file.kind() != StoreFileRow.Kind.INDEX) {
+      return file != null && file.kind() == StoreFileRow.Kind.LOG;
+    }
+    StoreFileRow other = stores.file(file.store(), StoreFileRow.Kind.INDEX, 1 - file.number());
+    if (other == null) {
+      return false;
+    }
+    List<ExtentRow> extents =
+        new ExtentView(t).current(other.inode(), 0, Long.MAX_VALUE, MAX_INDEX_EXTENTS);
+    return !extents.isEmpty()
+        && extents.size() < MAX_INDEX_EXTENTS
+        && extents.stream()
+            .map(t::chunkOf)
+            .allMatch(chunk -> {
+              GroupRow group = t.groupOf(chunk);
+              return BlockCopies.intact(t, chunk, group, Policies.of(group.policy()))
+                  .decodable(group, usable);
+            });
   }
 
   /** Returns the inodes of files with bytes in the chunk, in ascending order. */

@@ -12,6 +12,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.SafeText;
 import dev.ashlar.protocol.internal.health.HealthCode;
 import dev.ashlar.protocol.internal.text.ShellWords;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongPredicate;
@@ -96,7 +97,10 @@ public final class SingleCopies {
           "A snapshot cannot be re-encoded: remove it once you have a newer one",
           path.substring(0, snapshot.end()));
     }
-    String tree = path.replaceFirst("(?s)^((/\\.[^/]+)?/[^/]+).*", "$1"); // or one volume
+    String tree =
+        path.startsWith(VolumeFiles.DIRECTORY + "/")
+            ? VolumeFiles.volumeOf(path)
+            : path.replaceFirst("(?s)^((/\\.[^/]+)?/[^/]+).*", "$1");
     String policy = defaultPolicy;
     // The remedy stays within the nearest directory that has a policy of its own.
     InodeRow row = t.inode(file);

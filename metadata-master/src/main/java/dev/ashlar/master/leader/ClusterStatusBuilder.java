@@ -8,9 +8,9 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.Replicator;
+import dev.ashlar.master.state.catalog.VolumePaths;
 import dev.ashlar.master.state.cluster.Roster;
 import dev.ashlar.master.state.cluster.Roster.MasterRow;
-import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -169,7 +169,8 @@ public record ClusterStatusBuilder(MasterConfig config, Metadata metadata) {
         metadata.read(tables ->
             new HashSet<>(t.lostInodes())
                 .stream()
-                    .map(inode -> Inodes.path(tables, inode))
+                    .flatMap(new VolumePaths(tables)::of)
+                    .distinct()
                     .limit(MAX_LOST_FILES)
                     .sorted()
                     .toList());

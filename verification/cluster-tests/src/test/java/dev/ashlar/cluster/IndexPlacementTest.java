@@ -1,9 +1,11 @@
 package dev.ashlar.cluster;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.RiskPage;
 import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.volume.files.LogExtents;
@@ -48,5 +50,29 @@ class IndexPlacementTest extends StoreFixture {
         file.file().size(),
         (_, chunk) -> chunk.place().blocks().forEach(block -> disks.add(block.disk())));
     return disks;
+  }
+
+  @Test
+  void riskIgnoresTheLossOfOneCopy() throws IOException {
+    volumes.create(name("wide"), 1 << 20, "");
+    overwrite("wide", new int[1], 0, 1, 1);
+    volumes.snapshot(name("wide@s"));
+    absorbAll();
+    // The lanes survive any two disks, so only the index is at risk.
+    for (VolumeReply.StoreFile lane : storeFiles("wide", StoreFileRow.Kind.LANE)) {
+      var _ = cluster.run("policy", "set", pathOf(lane), "mirror-3").mustSucceed();
+    }
+    List<VolumeReply.StoreFile> copies = storeFiles("wide", StoreFileRow.Kind.INDEX);
+    Set<Long> disks = disksOf(copies.getFirst());
+    assertEquals(2, disks.size());
+    assertFalse(isAtRisk("/.volumes/wide@s", disks));
+    disks.addAll(disksOf(copies.getLast()));
+    assertTrue(isAtRisk("/.volumes/wide@s", disks));
+  }
+
+  private boolean isAtRisk(String path, Set<Long> disks) throws AshlarException {
+    long[] ids = disks.stream().mapToLong(Long::longValue).toArray();
+    return fs.admin().risk(ids, RiskPage.Cursor.START).files().stream()
+        .anyMatch(file -> file.path().equals(path));
   }
 }

@@ -8,8 +8,10 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.protocol.message.VolumeUse;
+import dev.ashlar.volume.catalog.StorePolicies;
 import dev.ashlar.volume.engine.FreeSpace;
 import dev.ashlar.volume.engine.Headroom;
 import dev.ashlar.volume.log.Blocks;
@@ -127,7 +129,10 @@ final class StoreMaintenance {
     more |= heads.values().stream().anyMatch(WritableLog::isAwaited);
     if (!absorber.isRunning() && !sweeper.isRunning()) {
       handle.close();
-      new StorePolicies(inventory, handle.listed()).follow();
+      VolumeReply.Store store = handle.listed();
+      new StorePolicies(inventory.catalog)
+          .follow(
+              store, inventory.members(store.row().id()).stream().map(log -> log.volume).toList());
     }
     return more;
   }

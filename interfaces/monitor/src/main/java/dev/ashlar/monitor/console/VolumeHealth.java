@@ -43,7 +43,7 @@ record VolumeHealth(String state, @Nullable Integer spareDisks) {
 
     VolumeHealth of(VolumeInfo volume) {
       String path = VolumeFiles.DIRECTORY + "/" + volume.name();
-      // Its snapshots and its shared log are the files NAME@...
+      // Its snapshots have the paths NAME@...
       if (unreadable != null
           && unreadable.files().stream()
               .anyMatch(file -> (file.path() + "@").startsWith(path + "@"))) {

@@ -1,11 +1,13 @@
 package dev.ashlar.master.state.cluster;
 
+import dev.ashlar.master.state.catalog.VolumePaths;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.health.Acknowledgement;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -35,16 +37,22 @@ public record AcknowledgedTrees(Tables t, List<String> paths) {
   /** A path of the file that lies outside these trees. */
   public Optional<String> exposedPath(long inode) {
     return Stream.concat(
-            Stream.of(Inodes.path(t, inode)),
+            new VolumePaths(t).of(inode),
             t.keys(Table.LINKS.key(inode), EXAMINED_LINKS).stream()
                 .map(link -> Inodes.path(t, Keys.number(link, 1), Keys.name(link, 2))))
         .filter(this::isExposed)
         .findFirst();
   }
 
-  /** A file without a path is being written or deleted. A tree includes its states in snapshots. */
+  /**
+   * A file without a path is being written or deleted. A tree includes its states in snapshots, and
+   * a volume its snapshots.
+   */
   private boolean isExposed(String path) {
-    String live = SNAPSHOT.matcher(path).replaceFirst("");
+    String live =
+        path.startsWith(VolumeFiles.DIRECTORY + "/")
+            ? VolumeFiles.volumeOf(path)
+            : SNAPSHOT.matcher(path).replaceFirst("");
     return (path.startsWith("/") || path.startsWith("..."))
         && paths.stream()
             .map(tree -> tree.equals("/") ? "" : tree + "/")

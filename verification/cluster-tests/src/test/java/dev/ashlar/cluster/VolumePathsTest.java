@@ -1,0 +1,136 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.health.HealthCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.RiskPage;
+import dev.ashlar.protocol.message.StoreFileRow;
+import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.volume.files.LogExtents;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Policies, risks and health concern volumes and snapshots, whichever files hold their data. */
+@Tag("extended")
+class VolumePathsTest extends StoreFixture {
+  private static final int BLOCKS = 64;
+
+  @Override
+  void configure() {
+    cluster.empty().layout(2, "mirror-2");
+  }
+
+  private String ashlar(String words) {
+    return cluster.run(words.split(" ", -1)).mustSucceed().out();
+  }
+
+  /** Creates a volume with a snapshot s, and a clone of that with a snapshot of its own. */
+  private int[] createFamily(String origin) throws IOException {
+    int[] tags = createFilled(origin, BLOCKS);
+    volumes.snapshot(name(origin + "@s"));
+    absorbAll();
+    volumes.cloneSnapshot(name(origin + "@s"), name(origin + "-clone"));
+    overwrite(origin + "-clone", tags, 0, 8, 2);
+    volumes.snapshot(name(origin + "-clone@own"));
+    absorbAll();
+    return tags;
+  }
+
+  private List<ExtentReply.Chunk> chunksOf(Attr file) throws AshlarException {
+    List<ExtentReply.Chunk> chunks = new ArrayList<>();
+    LogExtents.forEach(fs, file, 0, file.size(), (_, chunk) -> chunks.add(chunk));
+    return chunks;
+  }
+
+  /** The paths of a family that the loss of all disks of one of its files would take. */
+  private Set<String> lostWith(VolumeReply.StoreFile file, String origin) throws AshlarException {
+    long[] disks =
+        chunksOf(file.file()).stream()
+            .flatMap(chunk -> chunk.place().blocks().stream())
+            .mapToLong(block -> block.disk())
+            .distinct()
+            .toArray();
+    Set<String> paths = new TreeSet<>();
+    for (RiskPage.Cursor cursor = RiskPage.Cursor.START; cursor != null; ) {
+      RiskPage page = fs.admin().risk(disks, cursor);
+      page.files().forEach(each -> paths.add(each.path()));
+      cursor = page.next();
+    }
+    assertTrue(paths.stream().noneMatch(path -> path.contains("/.store")), paths.toString());
+    paths.removeIf(path -> !path.startsWith("/.volumes/" + origin));
+    return paths;
+  }
+
+  private Set<String> storePolicies(String volume) throws AshlarException {
+    Set<String> policies = new HashSet<>();
+    for (StoreFileRow.Kind kind : List.of(StoreFileRow.Kind.INDEX, StoreFileRow.Kind.LANE)) {
+      for (VolumeReply.StoreFile file : storeFiles(volume, kind)) {
+        chunksOf(file.file()).forEach(chunk -> policies.add(chunk.policy()));
+      }
+    }
+    return policies;
+  }
+
+  @Test
+  void riskNamesAllThatBuildOnLostBlocks() throws IOException {
+    var _ = createFamily("risk");
+    assertEquals(
+        Set.of(
+            "/.volumes/risk",
+            "/.volumes/risk@s",
+            "/.volumes/risk-clone",
+            "/.volumes/risk-clone@own"),
+        lostWith(
+            storeFiles("risk", StoreFileRow.Kind.LANE).stream()
+                .max(Comparator.comparingLong(lane -> lane.file().size()))
+                .orElseThrow(),
+            "risk"));
+  }
+
+  @Test
+  void policySetReturnsOnceTheSharedDataHasThePolicy() throws IOException {
+    int[] tags = createFamily("policy");
+    assertEquals(
+        "policy-clone now uses mirror-3.\n", ashlar("policy set /.volumes/policy-clone mirror-3"));
+    assertEquals(Set.of("mirror-3"), storePolicies("policy"));
+
+    String weaker = ashlar("policy set /.volumes/policy mirror-2");
+    assertTrue(weaker.contains("The data that it shares has mirror-3"), weaker);
+    assertEquals(Set.of("mirror-3"), storePolicies("policy"));
+
+    var _ = ashlar("policy set /.volumes/policy-clone mirror-2");
+    assertEquals(Set.of("mirror-2"), storePolicies("policy"));
+    verify("policy-clone@own", tags);
+  }
+
+  private List<String> singleCopyWarnings() throws AshlarException {
+    return fs.admin().health().reasons().stream()
+        .filter(HealthCode.NO_REDUNDANCY::matches)
+        .map(reason -> reason.remedy())
+        .toList();
+  }
+
+  @Test
+  void anAcknowledgedVolumeIncludesItsSnapshots() throws IOException {
+    var _ = createFilled("single", BLOCKS);
+    volumes.snapshot(name("single@s"));
+    absorbAll();
+    var _ = ashlar("policy set /.volumes/single mirror-1 --force");
+    roundsUntil("the warning", () -> !singleCopyWarnings().isEmpty());
+    String remedy = singleCopyWarnings().getFirst();
+    assertTrue(remedy.contains("'ashlar acknowledge NO_REDUNDANCY /.volumes/single'"), remedy);
+    var _ = ashlar("acknowledge NO_REDUNDANCY /.volumes/single");
+    roundsUntil("the end of the warning", () -> singleCopyWarnings().isEmpty());
+  }
+}
