@@ -14,6 +14,9 @@ import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.walk.Tasks;
 import dev.ashlar.cli.walk.TreeWalk;
 import dev.ashlar.client.Paths;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.TreeReply;
@@ -32,6 +35,7 @@ public final class DuCommand extends FileCommand {
         "show the total size of directory trees",
         """
         Sizes are file lengths in bytes, including holes and excluding redundancy; 'df' shows disk usage.
+        Volumes count with the data that is stored for them.
         A file with several hard links counts once. Each clone counts in full. With -s, the masters
         answer at once from their counters, which count a hard-linked file under the path that has the most quotas.
         """,
@@ -99,6 +103,13 @@ public final class DuCommand extends FileCommand {
       if (totals != null) {
         bytes += totals.bytes();
         count += totals.files();
+        if (Set.of("/", VolumeFiles.DIRECTORY).contains(Paths.normalize(path))) {
+          countVolumesAsStored();
+        }
+      } else if (Paths.parent(Paths.normalize(path)).equals(VolumeFiles.DIRECTORY)
+          && !attr.isDirectory()) {
+        bytes += files.volumeBytes(Paths.name(Paths.normalize(path))).orElse(attr.size());
+        count++;
       } else if (attr.isDirectory()) {
         TreeWalk.walk(files::listPresent, tasks, root, start, this);
       } else {
@@ -123,8 +134,26 @@ public final class DuCommand extends FileCommand {
 
     @Override
     public void leave(TreeWalk.Node directory, Start start) throws IOException {
+      if (Paths.normalize(directory.path()).equals(VolumeFiles.DIRECTORY)
+          && files.usage(directory.attr().inode()).totals() instanceof TreeReply.Totals totals) {
+        bytes = start.bytes + totals.allocatedBytes();
+      }
       if (!start.operand && !in.has("s")) {
         print(directory.path(), start);
+      }
+    }
+
+    /** The lengths of the files of volumes are mostly holes, and mean nothing to users. */
+    private void countVolumesAsStored() throws IOException {
+      var directory =
+          Calls.orNull(
+              () -> files.resolve(VolumeFiles.DIRECTORY, false),
+              ErrorCode.NOT_FOUND,
+              ErrorCode.PERMISSION);
+      if (directory != null
+          && directory.attr().isDirectory()
+          && files.usage(directory.attr().inode()).totals() instanceof TreeReply.Totals totals) {
+        bytes += totals.allocatedBytes() - totals.bytes();
       }
     }
 

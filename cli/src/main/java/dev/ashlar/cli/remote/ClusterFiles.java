@@ -42,6 +42,8 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -284,6 +286,14 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
 
   private VolumeService volumeService(String process) {
     return new VolumeService(fs, RealWorld.INSTANCE, process, Duration.ofSeconds(30));
+  }
+
+  @Override
+  public OptionalLong volumeBytes(String name) throws AshlarException {
+    Optional<VolumeRef> volume = VolumeRef.tryParse(name);
+    return volume.isEmpty()
+        ? OptionalLong.empty()
+        : OptionalLong.of(volumeService("ashlar du").info(volume.get()).storedBytes());
   }
 
   @Override

@@ -18,6 +18,7 @@ import java.io.UncheckedIOException;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -171,6 +172,9 @@ public interface RemoteFiles extends RemoteNames {
 
   /** The totals of a tree and its quotas, if the masters keep them. */
   TreeReply.TreeUsage usage(long directory) throws AshlarException;
+
+  /** What is stored for a volume or a snapshot, including shared data; empty if there is none. */
+  OptionalLong volumeBytes(String name) throws AshlarException;
 
   /** The part of a quota's used bytes that is in files without a name, such as parts. */
   long unnamedBytes(TreeReply.Quota quota) throws AshlarException;

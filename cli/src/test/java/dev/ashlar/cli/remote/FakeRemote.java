@@ -27,6 +27,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -533,5 +534,10 @@ public final class FakeRemote implements RemoteFiles {
   public Attr commit(FileWriter writer, @Nullable FileAttributes attributes, String chosenPolicy)
       throws AshlarException {
     return writer.commit();
+  }
+
+  @Override
+  public OptionalLong volumeBytes(String name) {
+    return OptionalLong.empty();
   }
 }

@@ -61,7 +61,7 @@ public record WriteChecks(Topology topology, ClusterView view) {
         HealthCode.CLUSTER_FULL,
         waiting.isEmpty()
             ? "Writes fail: too " + cause
-            : "Too %s. Writes to %s wait while the volume-cleaner job reclaims space, and other writes fail"
+            : "Too %s. Writes to %s wait while the volume-cleaner job reclaims space, and other writes fail unless it frees enough soon"
                 .formatted(cause, describe(waiting)),
         DiskAdvice.restore(topology, view, policy.ssd())
             .map(remedy -> remedy + ". Or delete files")

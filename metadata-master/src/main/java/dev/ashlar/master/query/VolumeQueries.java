@@ -5,6 +5,7 @@ import dev.ashlar.master.state.catalog.AttachmentTable;
 import dev.ashlar.master.state.catalog.StoreTable;
 import dev.ashlar.master.state.catalog.VolumeTable;
 import dev.ashlar.master.state.cluster.HistoryTable;
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -83,6 +84,11 @@ public final class VolumeQueries {
 
   private Attr attr(long inode) {
     return Inodes.existing(t, inode).attr();
+  }
+
+  private long dataBytes(long inode) {
+    FileMap map = t.fileMap(inode);
+    return map == null ? 0 : map.totals().bytes();
   }
 
   private boolean isVisible(VolumeRow volume) {
@@ -164,7 +170,8 @@ public final class VolumeQueries {
         attachmentsOf(row.id()),
         attachments.fences(row.id()),
         describe(snapshots),
-        new HistoryTable(t).recovery().firstChunk());
+        new HistoryTable(t).recovery().firstChunk(),
+        dataBytes(row.log()));
   }
 
   private VolumeRow withPresentOrigin(VolumeRow clone) {
@@ -246,7 +253,8 @@ public final class VolumeQueries {
           new VolumeReply.Store(
               row,
               stores.files(row.id(), Integer.MAX_VALUE).stream()
-                  .map(file -> new VolumeReply.StoreFile(file, attr(file.inode())))
+                  .map(file ->
+                      new VolumeReply.StoreFile(file, attr(file.inode()), dataBytes(file.inode())))
                   .toList(),
               LongStream.of(epochs).filter(epoch -> epoch != StoreTable.ANY_EPOCH).toArray(),
               members,

@@ -58,7 +58,7 @@ final class WriteChecksTest {
         "Writes fail: too few disks have free space for policy mirror-2",
         checks.reasons(ssd -> ssd ? List.of("db") : List.of()).getFirst().message());
     assertEquals(
-        "Too few disks have free space for policy mirror-2. Writes to volumes a, b, c and more wait while the volume-cleaner job reclaims space, and other writes fail",
+        "Too few disks have free space for policy mirror-2. Writes to volumes a, b, c and more wait while the volume-cleaner job reclaims space, and other writes fail unless it frees enough soon",
         checks.reasons(_ -> List.of("d", "c", "b", "a")).getFirst().message());
   }
 

@@ -11,13 +11,16 @@ import dev.ashlar.protocol.message.RiskPage;
 import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.volume.files.LogExtents;
+import dev.ashlar.volume.inspection.FamilySpace;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -132,5 +135,34 @@ class VolumePathsTest extends StoreFixture {
     assertTrue(remedy.contains("'ashlar acknowledge NO_REDUNDANCY /.volumes/single'"), remedy);
     var _ = ashlar("acknowledge NO_REDUNDANCY /.volumes/single");
     roundsUntil("the end of the warning", () -> singleCopyWarnings().isEmpty());
+  }
+
+  @Test
+  void theSpaceOfAFamilyAddsUp() throws IOException {
+    int[] tags = createFamily("space");
+    volumes.cloneSnapshot(name("space@s"), name("space-unused"));
+    overwrite("space-clone", tags, 16, 4, 3);
+    Map<String, FamilySpace.Share> shares = volumes.shares().orElseThrow();
+    FamilySpace.Family family = shares.get("space-clone").family();
+    assertEquals("space", family.name());
+    assertEquals(3, family.volumes());
+    assertTrue(family.sharedBytes() >= BLOCKS * BLOCK, family.toString());
+    assertEquals(0, shares.get("space-unused").aloneBytes());
+    assertTrue(shares.get("space-clone").aloneBytes() >= 12 * BLOCK, shares.toString());
+
+    long stored =
+        allocatedBytes("space")
+            + allocatedBytes(".store-%x-".formatted(row("space").row().content().newest().store()));
+    assertEquals(
+        stored,
+        family.sharedBytes()
+            + Stream.of("space", "space-clone", "space-unused")
+                .mapToLong(name -> shares.get(name).aloneBytes())
+                .sum());
+    String info = ashlar("volume info space-unused");
+    assertTrue(info.contains("the 3 volumes of the family of space share"), info);
+    for (String du : List.of("du -s /", "du -s /.volumes", "du /.volumes")) {
+      assertEquals(allocatedBytes(""), Long.parseLong(ashlar(du).split("\t", -1)[0]), du);
+    }
   }
 }

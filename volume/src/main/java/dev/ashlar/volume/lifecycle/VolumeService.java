@@ -25,6 +25,7 @@ import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.files.LossFinder;
+import dev.ashlar.volume.inspection.FamilySpace;
 import dev.ashlar.volume.inspection.Inspector;
 import dev.ashlar.volume.inspection.VolumeDetails;
 import dev.ashlar.volume.inspection.VolumeDiff;
@@ -131,6 +132,11 @@ public final class VolumeService {
   /** Like {@link #infoWithSavings}, and also says which of the figures are estimates. */
   public VolumeDetails details(VolumeRef name) throws AshlarException {
     return new Inspector(catalog).details(name, true);
+  }
+
+  /** See {@link FamilySpace#read}. Empty if these credentials cannot see the other volumes. */
+  public Optional<Map<String, FamilySpace.Share>> shares() throws AshlarException {
+    return Optional.ofNullable(Calls.orNull(() -> FamilySpace.read(catalog), ErrorCode.PERMISSION));
   }
 
   /**

@@ -14,7 +14,14 @@ public sealed interface VolumeReply extends MasterReply.Volumes {
 
   record Snapshot(VolumeSnapshotRow row, Attr file) {}
 
-  record StoreFile(StoreFileRow row, Attr file) {}
+  /**
+   * @param dataBytes the size of the file without its holes; 0 unless a store lists it
+   */
+  record StoreFile(StoreFileRow row, Attr file, long dataBytes) {
+    public StoreFile(StoreFileRow row, Attr file) {
+      this(row, file, 0);
+    }
+  }
 
   /**
    * @param row its origin has the present name
@@ -24,6 +31,7 @@ public sealed interface VolumeReply extends MasterReply.Volumes {
    * @param storeVersion changes whenever the job commits to its store
    * @param snapshots those that the query has selected
    * @param timeline changes with each recovery of the masters
+   * @param logBytes the size of the log without its holes
    */
   record Volume(
       VolumeRow row,
@@ -35,7 +43,8 @@ public sealed interface VolumeReply extends MasterReply.Volumes {
       List<Attachment> attachments,
       List<AttachmentRow.Fence> fences,
       List<Snapshot> snapshots,
-      long timeline) {}
+      long timeline,
+      long logBytes) {}
 
   /**
    * @param epochs all on which a log builds or is about to build

@@ -11,11 +11,14 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.TreeReply.Protection;
 import dev.ashlar.volume.catalog.VolumeInfo;
 import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.inspection.FamilySpace;
 import dev.ashlar.volume.inspection.VolumeDetails;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
@@ -69,11 +72,16 @@ record VolumeReport(VolumeService volumes, Terminal terminal, boolean json) {
         warn(info.name(), new AshlarException(ErrorCode.CORRUPT, info.damage()));
       }
     }
+    var shares = volumes.shares();
     if (json) {
       terminal
           .out()
           .println(
-              Json.pretty(all.stream().map(info -> toJson(info, Set.of(), protections)).toList()));
+              Json.pretty(
+                  all.stream()
+                      .map(info ->
+                          toJson(info, SpaceFigures.of(info, shares), Set.of(), protections))
+                      .toList()));
       return exit;
     }
     int width =
@@ -82,11 +90,15 @@ record VolumeReport(VolumeService volumes, Terminal terminal, boolean json) {
         all.stream()
             .mapToInt(info -> snapshotCount(info, protections).length())
             .reduce("SNAPSHOTS".length(), Math::max);
-    String row = "%-" + width + "s  %9s  %9s  %9s  %-10s  %" + countWidth + "s  %s%n";
+    String row = "%-" + width + "s  %9s  %9s  %9s  %9s  %-10s  %" + countWidth + "s  %s%n";
     terminal
         .out()
-        .printf(row, "NAME", "SIZE", "USED", "STORED", "POLICY", "SNAPSHOTS", "SERVED BY");
+        .printf(
+            row, "NAME", "SIZE", "USED", "STORED", "SHARED", "POLICY", "SNAPSHOTS", "SERVED BY");
+    Set<FamilySpace.Family> families = new LinkedHashSet<>();
     for (VolumeInfo info : all) {
+      SpaceFigures space = SpaceFigures.of(info, shares);
+      Optional.ofNullable(space.family()).ifPresent(families::add);
       terminal
           .out()
           .printf(
@@ -94,11 +106,14 @@ record VolumeReport(VolumeService volumes, Terminal terminal, boolean json) {
               info.name(),
               Sizes.human(info.sizeBytes()),
               Sizes.human(info.usedBytes()),
-              Sizes.human(info.storedBytes()),
+              Sizes.human(space.aloneBytes()),
+              space.sharedText(),
               info.policy(),
               snapshotCount(info, protections),
               orDash(info.servedBy()));
     }
+    families.forEach(
+        family -> terminal.err().println("The " + SpaceFigures.describe(family) + "."));
     return exit;
   }
 
@@ -113,8 +128,12 @@ record VolumeReport(VolumeService volumes, Terminal terminal, boolean json) {
 
   /** Each snapshot also gets its lock and its holders. */
   private static Object toJson(
-      VolumeInfo info, Set<String> estimated, Map<VolumeRef, Protection> protections) {
+      VolumeInfo info,
+      SpaceFigures space,
+      Set<String> estimated,
+      Map<VolumeRef, Protection> protections) {
     Map<String, @Nullable Object> fields = Json.fields(info);
+    space.addTo(fields);
     fields.put(
         "snapshots",
         info.snapshots().stream()
@@ -144,6 +163,8 @@ record VolumeReport(VolumeService volumes, Terminal terminal, boolean json) {
     VolumeDetails details = volumes.details(name);
     VolumeInfo info = details.info();
     Map<VolumeRef, Protection> protections = volumes.protections();
+    SpaceFigures space =
+        SpaceFigures.of(info, name.isSnapshot() ? Optional.empty() : volumes.shares());
     if (json) {
       terminal
           .out()
@@ -151,13 +172,16 @@ record VolumeReport(VolumeService volumes, Terminal terminal, boolean json) {
               Json.pretty(
                   name.isSnapshot()
                       ? with(Json.fields(info), protections.get(name))
-                      : toJson(info, details.estimated(), protections)));
+                      : toJson(info, space, details.estimated(), protections)));
       return;
     }
     line("Name:", info.name());
     line("Size:", Sizes.human(info.sizeBytes()) + " (" + info.sizeBytes() + " bytes)");
     line("Used:", Sizes.human(info.usedBytes()));
-    line("Stored:", Sizes.human(info.storedBytes()) + " before encoding");
+    line("Stored:", Sizes.human(space.aloneBytes()) + " before encoding");
+    if (space.family() != null) {
+      line("Shared:", "the " + SpaceFigures.describe(space.family()));
+    }
     line("Policy:", info.policy());
     line(name.isSnapshot() ? "Created:" : "Modified:", info.modified());
     if (protections.containsKey(name)) {
