@@ -93,6 +93,11 @@ public final class ContentChanges {
     return replacement(file, List.of(new Edit(0, size, 0, 0)), size, List.of(m.xattr()));
   }
 
+  static ContentChange thawing(InodeRow frozen) {
+    long size = frozen.attr().size();
+    return replacement(frozen, List.of(new Edit(0, size, 0, 0)), size, List.of());
+  }
+
   static ContentChange emptying(InodeRow snapshot) {
     return replacement(snapshot, List.of(), 0, List.of());
   }

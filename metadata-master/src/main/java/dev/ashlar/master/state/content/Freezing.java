@@ -39,7 +39,6 @@ import dev.ashlar.protocol.message.VolumeSnapshotRow;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -212,7 +211,7 @@ public record Freezing(Changes c, DirectoryEntries names) {
     InodeRow file = Inodes.writableFile(c, m.inode());
     requireReplaceable(file, m);
     Attr source = Inodes.writableFile(c, m.source()).attr();
-    endOrigin(file.attr());
+    new Thawing(c).endOrigin(file.attr());
     Origin content = originOf(source);
     return StepwiseEdit.replace(
         c, ContentChanges.of(m, file, source.size()), content.inode(), content.version());
@@ -222,18 +221,8 @@ public record Freezing(Changes c, DirectoryEntries names) {
   public void empty(long inode) {
     InodeRow file = Inodes.existing(c, inode);
     new WriteAdmission(c).requireUnleased(inode);
-    endOrigin(file.attr());
+    new Thawing(c).endOrigin(file.attr());
     var _ = StepwiseEdit.replace(c, ContentChanges.emptying(file), inode, file.attr().version());
-  }
-
-  /** Lets the next version of a file have extents of its own. */
-  private void endOrigin(Attr file) {
-    if (Origin.isFrozen(c, file.inode())) {
-      Origin old = Objects.requireNonNull(Origin.of(c, file.inode()));
-      new Origin(old.inode(), old.version(), file.version() + 1).store(c, file.inode());
-      FileMap map = Objects.requireNonNull(c.fileMap(file.inode()));
-      c.fileMaps().put(file.inode(), map.withTotals(MapTotals.EMPTY));
-    }
   }
 
   private void requireReplaceable(InodeRow file, ReplaceSnapshot m) {

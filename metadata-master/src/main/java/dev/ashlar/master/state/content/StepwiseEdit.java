@@ -108,13 +108,16 @@ public final class StepwiseEdit {
 
   /** Replaces a snapshot, within this entry if the budget allows. */
   static Message replace(Changes c, ContentChange change, long source, long sourceVersion) {
+    Message reply = resume(c, beginReplacing(c, change, source, sourceVersion));
+    return reply != null ? reply : new MasterReply.Done();
+  }
+
+  /** Returns the first step of a replacement. */
+  static Continuation.EditFile beginReplacing(
+      Changes c, ContentChange change, long source, long sourceVersion) {
     c.put(Table.EDITED_FILES.key(change.inode()), new byte[] {1});
     c.put(Table.PINNED_MAPS.key(source, change.inode()), new byte[0]);
-    Message reply =
-        resume(
-            c,
-            new Continuation.EditFile(change, source, sourceVersion, Phase.MIGRATE, 0, 0, START));
-    return reply != null ? reply : new MasterReply.Done();
+    return new Continuation.EditFile(change, source, sourceVersion, Phase.MIGRATE, 0, 0, START);
   }
 
   /** Does the next step. Returns the reply after the last, unless it is stored already. */
@@ -310,7 +313,12 @@ public final class StepwiseEdit {
       }
     }
     return switch (change.kind()) {
-      case TRUNCATE, REPLACE -> new MasterReply.AttrReply(attr);
+      case TRUNCATE -> new MasterReply.AttrReply(attr);
+      // Only ReplaceSnapshot, which always sets an attribute, asks for the file.
+      case REPLACE ->
+          Objects.requireNonNull(change.name()).xattrs().isEmpty()
+              ? new MasterReply.Done()
+              : new MasterReply.AttrReply(attr);
       case CLONE -> new ExtentReply.Cloned(attr, change.last().edits().getFirst().length());
       case COMMIT, SMALL_FILE, COMMIT_EXTENTS, COMMIT_FILES, COMMIT_PACK ->
           ContentChanges.reply(c, change.kind(), finishCommit(), List.of());

@@ -18,11 +18,13 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.AttrReply;
 import dev.ashlar.protocol.message.MasterReply.Done;
 import dev.ashlar.protocol.message.MasterReply.Opened;
+import dev.ashlar.protocol.message.Message;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
@@ -47,7 +49,7 @@ public final class WriterCommands {
     staging = new Staging(c);
   }
 
-  public MasterReply create(long client, Command.Create m) {
+  public Message create(long client, Command.Create m) {
     Inodes.directory(c, m.parent());
     Inodes.validName(c, m.name());
     EntryRow existing = c.entry(m.parent(), m.name());
@@ -119,8 +121,10 @@ public final class WriterCommands {
         "");
   }
 
-  public MasterReply acquire(long client, long inode) {
-    Inodes.writableFile(c, inode);
+  public Message acquire(long client, long inode) {
+    if (new Thawing(c).forTransfer(Inodes.writableFile(c, inode)) instanceof ErrorReply retry) {
+      return retry;
+    }
     new WriteAdmission(c).requireFree(inode);
     return opened(inode, client, List.of());
   }
