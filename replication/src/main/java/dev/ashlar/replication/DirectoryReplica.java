@@ -24,6 +24,7 @@ import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.directory.LockedVersions;
 import dev.ashlar.replication.directory.ReplicatedDirectory;
 import dev.ashlar.replication.directory.TreeReceiver;
+import dev.ashlar.replication.previous.LabelCheck;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -209,7 +210,7 @@ public record DirectoryReplica(
         LockedVersions.requireNoneSince(fs, base);
       }
     }
-    ReplicatedDirectory.super.receive(stream, force, progress);
+    ReplicatedDirectory.super.receive(new LabelCheck(fs, path).checked(stream), force, progress);
   }
 
   @Override
@@ -218,6 +219,7 @@ public record DirectoryReplica(
     if (!(source instanceof DirectoryReplica from)) {
       return;
     }
+    new LabelCheck(fs, path).requireReadable(from.fs, world, from.get(snapshot).root());
     boolean compare = base == null && force && hasContent();
     check(
         base == null ? null : base.guid(),

@@ -30,4 +30,9 @@ public final class PreviousRelease {
                 job.id(), job.keep(), job.retain(), job.lockMs() / 1_000, job.withSnapshots())
         + (job.everyMs() == 0 ? "" : "/" + job.everyMs() / 1_000);
   }
+
+  /** Whether a site cannot make one volume from the snapshot of another, or read labels. */
+  public static boolean lacksVolumeRows(AshlarFileSystem site) throws AshlarException {
+    return site.featureLevel() < FeatureLevel.VOLUME_ROWS;
+  }
 }

@@ -19,6 +19,7 @@ import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.replication.job.JobSettings;
 import dev.ashlar.replication.job.Promotion;
 import dev.ashlar.replication.job.ReplicationJob;
+import dev.ashlar.replication.previous.PreviousRelease;
 import dev.ashlar.volume.catalog.VolumeRef;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -438,6 +439,9 @@ final class SiteRound {
 
   /** The newest of those that the copy has, under the former name. */
   private Replica.@Nullable Point formerRound(String volume) throws IOException {
+    if (PreviousRelease.lacksVolumeRows(to.fs)) {
+      return null;
+    }
     for (Replica.Point point : formerRounds(volume).reversed()) {
       if (to.replica(formerName(point).orElseThrow()).snapshots().stream()
           .anyMatch(each -> each.guid() == point.guid())) {
