@@ -261,7 +261,10 @@ public final class Catalog {
       return row.get();
     }
     var _ = requireSame(name, file);
-    roles(name).requireNoCopy();
+    if (!hasRows()
+        || Calls.orElse(this::isCopy, true, ErrorCode.PERMISSION)) { // which gets no rows
+      roles(name).requireNoCopy();
+    }
     throw hasRows()
         ? new AshlarException(
             ErrorCode.CONFLICT,

@@ -21,11 +21,12 @@ import dev.ashlar.protocol.message.VolumeSnapshotRow;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.lifecycle.Expiry;
-import dev.ashlar.volume.migration.OldAttributes;
 import dev.ashlar.volume.migration.OldLink;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -130,33 +131,20 @@ public final class Conversion {
                           .flatMap(store -> store.files().stream())
                           .map(VolumeReply.StoreFile::file))
                   .toList());
-      adoptStores(
-          StoreRow.State.FROM_LABELS,
-          strays.storeFiles().stream().flatMap(entry -> labels.storeFile(entry).stream()).toList());
+      List<StoreFileRow> labelled =
+          strays.storeFiles().stream().flatMap(entry -> labels.storeFile(entry).stream()).toList();
       List<StoreFileRow> linked =
           strays.links().values().stream()
               .flatMap(List::stream)
               .map(link -> link.target().row())
               .distinct()
               .toList();
-      if (!states.containsValue(StoreRow.State.FROM_LABELS) && !linked.isEmpty()) {
+      if (labelled.isEmpty() && !states.containsValue(StoreRow.State.FROM_LABELS)) {
         dropForgedLabels(labels);
       }
+      adoptStores(StoreRow.State.FROM_LABELS, labelled);
       adoptStores(StoreRow.State.FROM_LINKS, linked);
-
-      for (Map.Entry<String, Attr> log : strays.logs().entrySet()) {
-        if (labels.volume(log.getValue()) instanceof VolumeRow labelled
-            && VolumeFiles.nameOf(labelled).equals(log.getKey())) {
-          adoptLabelled(labels, labelled, log.getKey(), log.getValue());
-        } else if (SnapshotNames.isValid(log.getKey())) {
-          adoptOld(log.getKey(), log.getValue());
-        }
-      }
-      for (String name : strays.snapshots().keySet()) {
-        if (SnapshotNames.isValid(name) && !handled.contains(name)) {
-          adoptOld(name, catalog.find(new VolumeRef(name, "")).orElse(null));
-        }
-      }
+      adoptVolumes(labels);
       for (Map.Entry<Long, StoreRow.State> store : states.entrySet()) {
         if (!waiting.contains(store.getKey())
             && (store.getValue() == StoreRow.State.FROM_LABELS
@@ -176,18 +164,61 @@ public final class Conversion {
 
     /**
      * Before this level, credentials for one volume could give its files labels that name the
-     * states of others.
+     * states of others. Such labels go before any store gets the names by which they would reach
+     * it. So a directory with a labelled store has none, and in any other no true label needs a
+     * store.
      */
     private void dropForgedLabels(Labels labels) throws AshlarException {
-      for (Attr file : strays.allLogs()) {
-        if (labels.byInode().remove(file.inode()) != null) {
-          catalog.fs.removexattr(file.inode(), VolumeLabel.ATTRIBUTE);
+      for (MasterReply.Entry entry : strays.allLogs()) {
+        long file = entry.attr().inode();
+        if (labels.byInode().containsKey(file)
+            && (labels.namesStore(file)
+                || !strays.linksOf(VolumeFiles.volumeOf(entry.name())).isEmpty())) {
+          labels.byInode().remove(file);
+          Calls.attempt(
+              () -> catalog.fs.removexattr(file, VolumeLabel.ATTRIBUTE),
+              ErrorCode.NOT_FOUND,
+              ErrorCode.NO_ATTRIBUTE);
         }
       }
     }
 
-    private void adoptStores(StoreRow.State state, List<StoreFileRow> files)
-        throws AshlarException {
+    /** The older volumes come first, so that a clone finds the row of its origin. */
+    private void adoptVolumes(Labels labels) throws AshlarException {
+      attempt("the clones", labelledStores(), () -> labels.renameOrigins(catalog.fs));
+      Map<String, Long> ages = new HashMap<>();
+      strays
+          .logs()
+          .forEach((name, log) ->
+              ages.put(
+                  name,
+                  labels.volume(log) instanceof VolumeRow row ? row.id() : strays.birthOf(name)));
+      for (Map.Entry<String, Attr> log :
+          strays.logs().entrySet().stream()
+              .sorted(Map.Entry.comparingByKey(Comparator.comparing(ages::get)))
+              .toList()) {
+        if (labels.volume(log.getValue()) instanceof VolumeRow labelled
+            && VolumeFiles.nameOf(labelled).equals(log.getKey())) {
+          adoptLabelled(labels, labelled, log.getKey(), log.getValue());
+        } else if (SnapshotNames.isValid(log.getKey())) {
+          adoptOld(labels, log.getKey(), log.getValue());
+        }
+      }
+      for (String name : strays.snapshots().keySet()) {
+        if (SnapshotNames.isValid(name) && !handled.contains(name)) {
+          adoptOld(labels, name, catalog.find(new VolumeRef(name, "")).orElse(null));
+        }
+      }
+    }
+
+    /** The stores whose states the labels may name. */
+    private Set<Long> labelledStores() {
+      return states.keySet().stream()
+          .filter(id -> states.get(id) == StoreRow.State.FROM_LABELS)
+          .collect(Collectors.toSet());
+    }
+
+    private void adoptStores(StoreRow.State state, List<StoreFileRow> files) {
       Set<Long> known =
           stores.stream()
               .flatMap(store -> store.files().stream())
@@ -218,12 +249,8 @@ public final class Conversion {
       }
     }
 
-    private void adoptLabelled(Labels labels, VolumeRow labelled, String name, Attr log)
-        throws AshlarException {
-      Set<Long> trusted =
-          states.keySet().stream()
-              .filter(id -> states.get(id) == StoreRow.State.FROM_LABELS)
-              .collect(Collectors.toSet());
+    private void adoptLabelled(Labels labels, VolumeRow labelled, String name, Attr log) {
+      Set<Long> trusted = labelledStores();
       List<MasterReply.Entry> snapshots = labels.snapshotsOf(labelled);
       snapshots.forEach(entry -> handled.add(VolumeFiles.volumeOf(entry.name())));
       attempt(
@@ -247,24 +274,16 @@ public final class Conversion {
           });
     }
 
-    private void adoptOld(String name, @Nullable Attr entry) throws AshlarException {
+    private void adoptOld(Labels labels, String name, @Nullable Attr entry) {
       Attr log = entry != null && entry.nodeType() == NodeType.FILE ? entry : null;
-      Optional<String> former =
-          log == null ? Optional.empty() : new OldAttributes(catalog.fs, log.inode()).formerName();
-      List<String> names =
-          Stream.concat(
-                  Stream.of(name),
-                  former.stream()
-                      .filter(other ->
-                          !strays.logs().containsKey(other)
-                              && volumes.stream()
-                                  .noneMatch(volume -> volume.row().name().equals(other))))
-              .toList();
-      handled.addAll(names);
-      OldVolume volume = new OldVolume(catalog, strays, names, log);
+      handled.add(name);
+      // One command takes only so many snapshots, so labelled ones may be left.
+      Map<Long, VolumeSnapshotRow> labelled =
+          labels.rowsOf(strays.snapshotsOf(name), labelledStores());
+      OldVolume volume = new OldVolume(catalog, strays, name, log, labelled);
       attempt(
           "volume " + name,
-          volume.stores(),
+          volume.affectedStores(),
           () -> {
             Optional<StoreCommand.AdoptVolume> rows = volume.read();
             if (rows.isPresent() && entry != null && log == null) { // its snapshots need the name
@@ -308,6 +327,9 @@ public final class Conversion {
         } else {
           failures.put("the conversion of " + subject, e);
         }
+      } catch (RuntimeException e) { // the writer of a volume chooses what is parsed here
+        waiting.addAll(affected);
+        failures.put("the conversion of " + subject, e);
       }
     }
 

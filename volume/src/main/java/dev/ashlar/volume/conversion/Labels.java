@@ -1,7 +1,9 @@
 package dev.ashlar.volume.conversion;
 
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
@@ -19,6 +21,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -32,7 +35,9 @@ record Labels(Strays strays, Map<Long, VolumeLabel> byInode) {
   static Labels read(VolumeDirectory directory, Strays strays, List<Attr> storeFiles)
       throws AshlarException {
     Map<Long, VolumeLabel> all = new HashMap<>();
-    for (Attr file : Stream.concat(strays.allLogs().stream(), storeFiles.stream()).toList()) {
+    for (Attr file :
+        Stream.concat(strays.allLogs().stream().map(MasterReply.Entry::attr), storeFiles.stream())
+            .toList()) {
       Calls.attempt(
           () -> directory.label(file.inode()).ifPresent(label -> all.put(file.inode(), label)),
           ErrorCode.NOT_FOUND,
@@ -61,10 +66,24 @@ record Labels(Strays strays, Map<Long, VolumeLabel> byInode) {
                 file.volumeName()));
   }
 
-  /** The snapshots of a volume. They may still have an earlier name of it. */
+  boolean namesStore(long file) {
+    VolumeLabel label = Objects.requireNonNull(byInode.get(file));
+    return Stream.concat(
+            Stream.ofNullable(label.volume()).map(VolumeRow::content),
+            Stream.ofNullable(label.snapshot()).map(VolumeSnapshotRow::content))
+        .anyMatch(content -> content.base().store() != 0 || content.newest().store() != 0);
+  }
+
+  /**
+   * The snapshots of a volume. They may still have an earlier name of it, but not the name of
+   * another volume: the labels of two clusters can have the same id.
+   */
   List<MasterReply.Entry> snapshotsOf(VolumeRow volume) {
-    return strays.snapshots().values().stream()
-        .flatMap(List::stream)
+    return strays.snapshots().entrySet().stream()
+        .filter(named ->
+            named.getKey().equals(VolumeFiles.nameOf(volume))
+                || !strays.logs().containsKey(named.getKey()))
+        .flatMap(named -> named.getValue().stream())
         .filter(entry ->
             byInode.get(entry.attr().inode()) instanceof VolumeLabel label
                 && label.snapshot() instanceof VolumeSnapshotRow row
@@ -72,26 +91,31 @@ record Labels(Strays strays, Map<Long, VolumeLabel> byInode) {
         .toList();
   }
 
+  /** The new rows of those snapshots that have labels, by their inodes. */
+  Map<Long, VolumeSnapshotRow> rowsOf(List<MasterReply.Entry> snapshots, Set<Long> stores) {
+    Map<Long, VolumeSnapshotRow> rows = new TreeMap<>();
+    for (MasterReply.Entry entry : snapshots) {
+      long inode = entry.attr().inode();
+      if (byInode.get(inode) instanceof VolumeLabel label
+          && label.snapshot() instanceof VolumeSnapshotRow row) {
+        rows.put(
+            inode,
+            new VolumeSnapshotRow(
+                inode,
+                0,
+                Strays.snapshotName(entry),
+                within(row.content(), stores),
+                row.safety(),
+                row.receipt()));
+      }
+    }
+    return rows;
+  }
+
   /**
    * @param stores those whose states the labels may name
    */
   StoreCommand.AdoptVolume adopt(VolumeRow labelled, long log, Set<Long> stores) {
-    List<VolumeSnapshotRow> snapshots =
-        snapshotsOf(labelled).stream()
-            .map(entry -> {
-              VolumeSnapshotRow row =
-                  Objects.requireNonNull(
-                      Objects.requireNonNull(byInode.get(entry.attr().inode())).snapshot());
-              return new VolumeSnapshotRow(
-                  entry.attr().inode(),
-                  0,
-                  Strays.snapshotName(entry),
-                  within(row.content(), stores),
-                  row.safety(),
-                  row.receipt());
-            })
-            .toList();
-    VolumeRow.Origin origin = labelled.origin();
     long[] own =
         byInode.entrySet().stream()
             .filter(each ->
@@ -102,14 +126,36 @@ record Labels(Strays strays, Map<Long, VolumeLabel> byInode) {
             .sorted()
             .toArray();
     return new StoreCommand.AdoptVolume(
-        labelled
-            .withLog(log, within(labelled.content(), stores))
-            .withOrigin(
-                origin == null
-                    ? null
-                    : new VolumeRow.Origin(0, origin.volumeName(), origin.snapshot())),
-        snapshots,
+        labelled.withLog(log, within(labelled.content(), stores)),
+        List.copyOf(rowsOf(snapshotsOf(labelled), stores).values()),
         own);
+  }
+
+  /**
+   * Gives the labels of clones the present names of their origins, by which the masters find them.
+   * The id in a label leads there only until the origin gets its row.
+   */
+  void renameOrigins(AshlarFileSystem fs) throws AshlarException {
+    Map<Long, String> names = new HashMap<>();
+    byInode.values().stream()
+        .flatMap(label -> Stream.ofNullable(label.volume()))
+        .forEach(volume -> names.put(volume.id(), volume.name()));
+    for (Map.Entry<Long, VolumeLabel> label : byInode.entrySet()) {
+      if (label.getValue().volume() instanceof VolumeRow clone
+          && clone.origin() instanceof VolumeRow.Origin origin
+          && names.get(origin.volume()) instanceof String name
+          && !name.equals(origin.volumeName())) {
+        VolumeRow renamed =
+            clone.withOrigin(new VolumeRow.Origin(origin.volume(), name, origin.snapshot()));
+        label.setValue(new VolumeLabel(renamed, null, null));
+        fs.setxattr(
+            label.getKey(),
+            VolumeLabel.ATTRIBUTE,
+            RecordCodec.encode(label.getValue()),
+            false,
+            true);
+      }
+    }
   }
 
   /** A log whose store is missing cannot be read, and must not pass for one without data. */

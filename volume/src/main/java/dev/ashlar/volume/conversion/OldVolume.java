@@ -24,43 +24,54 @@ import dev.ashlar.volume.migration.OldAttributes;
 import dev.ashlar.volume.migration.OldLink;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Reads what the rows of a volume of 0.7.0 or earlier are to have. Its logs may build only on the
  * stores that it has links to, because their writer could have named any other.
  *
- * @param names its name, and then its former one if a rename was interrupted
+ * <p>The snapshots that an interrupted rename has left under the former name become those of a
+ * volume without content, because the attribute that names it could be forged.
+ *
  * @param log null if the file was deleted
+ * @param labelled the rows of those snapshots that have labels, by their inodes
  */
-record OldVolume(Catalog catalog, Strays strays, List<String> names, @Nullable Attr log) {
+record OldVolume(
+    Catalog catalog,
+    Strays strays,
+    String name,
+    @Nullable Attr log,
+    Map<Long, VolumeSnapshotRow> labelled) {
   private List<VolumeReply.StoreFile> linked() {
-    return names.stream()
-        .flatMap(name -> strays.linksOf(name).stream())
-        .map(OldLink::target)
-        .distinct()
-        .toList();
+    return strays.linksOf(name).stream().map(OldLink::target).distinct().toList();
   }
 
-  Set<Long> stores() {
+  /** The stores that must wait for its conversion. */
+  Set<Long> affectedStores() {
+    Set<Long> all = stores();
+    labelled.values().forEach(snapshot -> all.add(snapshot.content().newest().store()));
+    return all;
+  }
+
+  private Set<Long> stores() {
     return linked().stream()
         .map(file -> file.row().store())
         .collect(Collectors.toCollection(TreeSet::new));
   }
 
-  private List<MasterReply.Entry> snapshotEntries() {
-    return names.stream().flatMap(name -> strays.snapshotsOf(name).stream()).toList();
-  }
-
   /** Returns empty for a file that is no log, and has no snapshots. */
   Optional<StoreCommand.AdoptVolume> read() throws AshlarException {
     List<VolumeSnapshotRow> snapshots = new ArrayList<>();
-    for (MasterReply.Entry entry : snapshotEntries()) {
+    for (MasterReply.Entry entry : strays.snapshotsOf(name)) {
+      if (labelled.get(entry.attr().inode()) instanceof VolumeSnapshotRow row) {
+        snapshots.add(row);
+        continue;
+      }
       VolumeSnapshotRow described =
           catalog.describeSnapshot(Strays.snapshotName(entry), entry.attr()).row();
       snapshots.add(
@@ -80,7 +91,7 @@ record OldVolume(Catalog catalog, Strays strays, List<String> names, @Nullable A
     VolumeRow volume =
         VolumeRow.of(
             0,
-            names.getFirst(),
+            name,
             VolumeRow.State.LIVE,
             log == null ? 0 : log.inode(),
             content.orElseGet(
@@ -192,7 +203,7 @@ record OldVolume(Catalog catalog, Strays strays, List<String> names, @Nullable A
    * that links it, unless that is a younger clone.
    */
   private long[] ownFiles(boolean isClone) {
-    long born = names.stream().mapToLong(this::birthOf).min().orElseThrow();
+    long born = strays.birthOf(name);
     return linked().stream()
         .map(VolumeReply.StoreFile::row)
         .filter(file -> file.kind() != StoreFileRow.Kind.INDEX && (born < file.inode() || !isClone))
@@ -200,18 +211,10 @@ record OldVolume(Catalog catalog, Strays strays, List<String> names, @Nullable A
             strays.links().values().stream()
                 .flatMap(List::stream)
                 .noneMatch(other ->
-                    other.target().row().inode() == file.inode() && birthOf(other.volume()) < born))
+                    other.target().row().inode() == file.inode()
+                        && strays.birthOf(other.volume()) < born))
         .mapToLong(StoreFileRow::inode)
         .distinct()
         .toArray();
-  }
-
-  private long birthOf(String volume) {
-    return Stream.concat(
-            Stream.ofNullable(strays.logs().get(volume)),
-            strays.snapshotsOf(volume).stream().map(MasterReply.Entry::attr))
-        .mapToLong(Attr::inode)
-        .min()
-        .orElse(Long.MAX_VALUE);
   }
 }

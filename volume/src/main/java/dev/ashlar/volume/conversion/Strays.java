@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -88,12 +89,25 @@ record Strays(
     return links.getOrDefault(volume, List.of());
   }
 
-  /** The files of volumes and of snapshots. */
-  List<Attr> allLogs() {
-    return Stream.concat(
-            logs.values().stream(),
-            snapshots.values().stream().flatMap(List::stream).map(MasterReply.Entry::attr))
-        .filter(file -> file.nodeType() == NodeType.FILE)
+  /** The files of volumes, of snapshots and of unfinished commands. */
+  List<MasterReply.Entry> allLogs() {
+    return Stream.of(
+            logs.entrySet().stream()
+                .map(log -> new MasterReply.Entry(log.getKey(), log.getValue())),
+            snapshots.values().stream().flatMap(List::stream),
+            leftovers.stream())
+        .flatMap(Function.identity())
+        .filter(entry -> entry.attr().nodeType() == NodeType.FILE)
         .toList();
+  }
+
+  /** The lowest inode among the files of a volume and its snapshots. */
+  long birthOf(String volume) {
+    return Stream.concat(
+            Stream.ofNullable(logs.get(volume)),
+            snapshotsOf(volume).stream().map(MasterReply.Entry::attr))
+        .mapToLong(Attr::inode)
+        .min()
+        .orElse(Long.MAX_VALUE);
   }
 }

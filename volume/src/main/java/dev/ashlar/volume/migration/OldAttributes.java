@@ -95,11 +95,6 @@ public record OldAttributes(AshlarFileSystem fs, long inode) {
         : new VolumeSnapshotRow.Receipt(guid.get(), number(RECEIVED_AT).orElse(file.modifiedNs()));
   }
 
-  /** The name of a volume before a rename that its snapshots have not all followed. */
-  public Optional<String> formerName() throws AshlarException {
-    return get("renamed-from");
-  }
-
   /** How much of a log clones may share, if that has been recorded. */
   public Optional<Long> clonedBytes() throws AshlarException {
     return number("cloned-bytes");

@@ -78,11 +78,11 @@ public record VolumeFileGuard(Changes c) {
       requireOrdinary(entry.inode());
     }
     // The job would trust the file when it makes a row for it.
-    if (entry == null && isRestricted() && parent == volumes().directory()) {
+    if (isRestricted() && parent == volumes().directory()) {
       throw new Refusal(
           ErrorCode.PERMISSION,
           name
-              + ": limited credentials can add files to "
+              + ": limited credentials can change "
               + VolumeFiles.DIRECTORY
               + " only with 'ashlar volume'");
     }

@@ -22,6 +22,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.names.BucketXattrs;
 import dev.ashlar.protocol.internal.text.ShellWords;
@@ -31,6 +32,8 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.VolumeLabel;
+import dev.ashlar.protocol.security.IdentityRole;
 import java.util.List;
 
 /**
@@ -84,22 +87,28 @@ public final class ProtectionGuard {
    *
    * @param changed the inodes that the command changes
    */
-  public static void requireAllowed(Tables t, Command command, List<Long> changed) {
+  public static void requireAllowed(Changes c, Command command, List<Long> changed) {
     switch (command) {
       // Holding a file without asking for its write lease only keeps it open.
       case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE -> {}
       case ExtentCommand.ReplaceSnapshot _ -> {} // only a master can send it
       // Lifecycle rules may move a locked object. The command itself refuses to lower its parity.
-      case ExtentCommand.Transition m when ObjectLocks.isLocked(t, m.change().inode()) -> {}
+      case ExtentCommand.Transition m when ObjectLocks.isLocked(c, m.change().inode()) -> {}
       case ExtentCommand.SetFilePolicy m
-          when t.level() >= OldLevel.BUCKET_HISTORY && ObjectLocks.isLocked(t, m.inode()) -> {}
-      case Command.SetXattr m -> requireXattrChangeable(t, m.inode(), m.name(), changed);
+          when c.level() >= OldLevel.BUCKET_HISTORY && ObjectLocks.isLocked(c, m.inode()) -> {}
+      case Command.SetXattr m -> requireXattrChangeable(c, m.inode(), m.name(), changed);
       // Without its digest, a locked folder would no longer be an object.
       case Command.RemoveXattr m
-          when m.name().equals(ObjectCommand.DIGEST) && ObjectLocks.isLocked(t, m.inode()) ->
-          ObjectLocks.requireUnlocked(t, m.inode());
-      case Command.RemoveXattr m -> requireXattrChangeable(t, m.inode(), m.name(), changed);
-      default -> changed.forEach(inode -> requireUnlocked(t, inode));
+          when m.name().equals(ObjectCommand.DIGEST) && ObjectLocks.isLocked(c, m.inode()) ->
+          ObjectLocks.requireUnlocked(c, m.inode());
+      // The conversion removes the labels that limited credentials have forged before this level.
+      case Command.RemoveXattr m
+          when m.name().equals(VolumeLabel.ATTRIBUTE)
+              && c.has(FeatureLevel.VOLUME_ROWS)
+              && !c.lacksRole(IdentityRole.MASTER) ->
+          ObjectLocks.requireUnlocked(c, m.inode());
+      case Command.RemoveXattr m -> requireXattrChangeable(c, m.inode(), m.name(), changed);
+      default -> changed.forEach(inode -> requireUnlocked(c, inode));
     }
   }
 

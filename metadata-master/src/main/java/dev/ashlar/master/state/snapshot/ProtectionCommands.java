@@ -76,7 +76,8 @@ public record ProtectionCommands(Changes c) {
   /** Refuses a volume snapshot with a writer or a hard link, which could bypass the lock. */
   private void requireIdle(Target target) {
     long inode = Inodes.entry(c, target.directory(), target.name()).inode();
-    if (c.bytes(Inodes.xattrKey(inode, VolumeLabel.ATTRIBUTE)) != null
+    if (c.has(FeatureLevel.VOLUME_ROWS)
+        && c.bytes(Inodes.xattrKey(inode, VolumeLabel.ATTRIBUTE)) != null
         && new VolumeTable(c).file(inode) == null) {
       throw new Refusal(
           ErrorCode.CONFLICT,

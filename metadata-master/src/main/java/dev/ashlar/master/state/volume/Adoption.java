@@ -29,10 +29,12 @@ import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.StoreCommand;
 import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.StoreRow;
+import dev.ashlar.protocol.message.VolumeLabel;
 import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.protocol.message.VolumeSnapshotRow;
 import dev.ashlar.protocol.message.VolumeUse;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Makes rows for the files that an earlier release or a transfer has left in the directory of the
@@ -113,9 +115,19 @@ record Adoption(Changes c, DirectoryEntries names) {
                       0,
                       0,
                       0));
+      byte[] label = Inodes.xattrKey(file.inode(), VolumeLabel.ATTRIBUTE);
+      byte[] copied = c.bytes(label);
       rows.put(
           new StoreFileRow(
               file.inode(), m.store().id(), file.kind(), file.number(), 0, file.volumeName()));
+      if (copied != null) { // only it tells a later job whose writes the file has
+        c.put(label, copied);
+      }
+    }
+    if (m.store().state() == StoreRow.State.READY) { // no label keeps the id of another cluster
+      stores.files(m.store().id(), Integer.MAX_VALUE).stream()
+          .filter(file -> file.volume() == 0)
+          .forEach(rows::put);
     }
     rows.put(m.store());
   }
@@ -174,7 +186,7 @@ record Adoption(Changes c, DirectoryEntries names) {
               found.log(),
               found.content(),
               found.settings(),
-              found.origin(),
+              originOf(found),
               found.removal(),
               null);
     } while (c.entry(
@@ -220,5 +232,19 @@ record Adoption(Changes c, DirectoryEntries names) {
         throw VolumeTable.changed("'" + prefix + name + "' was created");
       }
     }
+  }
+
+  /** A later volume of the origin's name has another store. */
+  private VolumeRow.@Nullable Origin originOf(VolumeRow clone) {
+    VolumeRow.Origin origin = clone.origin();
+    if (origin == null) {
+      return null;
+    }
+    long id =
+        volumes().ofEntry(origin.volumeName()) instanceof VolumeRow source
+                && source.content().newest().store() == clone.content().newest().store()
+            ? source.id()
+            : 0;
+    return new VolumeRow.Origin(id, origin.volumeName(), origin.snapshot());
   }
 }
