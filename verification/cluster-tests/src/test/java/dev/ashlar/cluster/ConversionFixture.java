@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.testing.Seed;
@@ -156,7 +155,7 @@ abstract class ConversionFixture extends StoreFixture {
       return false;
     }
     for (String volume : List.of("vm", "clone", "copy", "large")) {
-      if (!LogHead.read(fs, RealWorld.INSTANCE, volumes.identity(name(volume))).base().hasData()) {
+      if (!baseOf(volume).hasData()) {
         return false;
       }
     }

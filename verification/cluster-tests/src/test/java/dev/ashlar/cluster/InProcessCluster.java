@@ -134,6 +134,10 @@ final class InProcessCluster implements AutoCloseable {
     return masters.keySet().stream().filter(i -> masters.get(i).leads()).findFirst().orElseThrow();
   }
 
+  MasterServer master(int number) {
+    return masters.get(number);
+  }
+
   List<ChunkServer> servers() {
     return List.copyOf(servers.values());
   }

@@ -51,6 +51,7 @@ final class ReleasedSite implements AutoCloseable {
     run("upgrade");
     fs = cluster.connect();
     assertEquals(FeatureLevel.LATEST, fs.featureLevel());
+    settle();
   }
 
   private void killAll() {
@@ -81,9 +82,18 @@ final class ReleasedSite implements AutoCloseable {
 
   /** Runs a command with the release's program. */
   String released(String line) {
-    return Releases.java(Releases.jars(release), Releases.MAIN, arguments(line))
-        .mustSucceed()
-        .out();
+    return attemptReleased(line).mustSucceed().out();
+  }
+
+  Shell.Result attemptReleased(String line) {
+    return Releases.java(Releases.jars(release), Releases.MAIN, arguments(line));
+  }
+
+  /** Runs the job for the volumes, unless the release's master does. */
+  void settle() throws IOException {
+    if (processes.isEmpty()) {
+      VolumeSite.settle(cluster);
+    }
   }
 
   @Override

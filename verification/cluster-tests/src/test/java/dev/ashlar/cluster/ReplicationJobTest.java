@@ -58,6 +58,8 @@ class ReplicationJobTest {
   static void start() throws IOException {
     first = new Site(Files.createDirectory(dir.resolve("first")));
     second = new Site(Files.createDirectory(dir.resolve("second")));
+    first.startVolumeJob();
+    second.startVolumeJob();
   }
 
   @AfterAll

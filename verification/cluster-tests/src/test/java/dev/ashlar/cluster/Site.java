@@ -4,10 +4,14 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.maintenance.BackgroundReclamation;
+import dev.ashlar.maintenance.Worker;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.WorkShare;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -23,6 +27,7 @@ final class Site implements AutoCloseable {
   final Path credentials;
   private final Path adminCredentials;
   private final Path jobCredentials;
+  private Worker worker;
 
   Site(Path dir) throws IOException {
     this(dir, _ -> {});
@@ -38,6 +43,13 @@ final class Site implements AutoCloseable {
     jobCredentials = cluster.issueDirectory(PeerIdentity.of("site", IdentityRole.REPLICATION));
     fs = cluster.connect(Credentials.load(credentials));
     volumes = new VolumeService(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
+  }
+
+  /** Starts the job for the volumes, which clones wait for in a secure cluster. */
+  void startVolumeJob() throws IOException {
+    worker = InProcessCluster.worker(cluster.master(1));
+    worker.runOnPrimary(
+        Catalog.JOB, (files, _) -> new BackgroundReclamation(files, () -> WorkShare.ALL));
   }
 
   /** The options that make this site the target of {@code replicate}. */
@@ -82,6 +94,9 @@ final class Site implements AutoCloseable {
 
   @Override
   public void close() {
+    if (worker != null) {
+      worker.close();
+    }
     fs.close();
     cluster.close();
   }

@@ -47,6 +47,8 @@ abstract class SiteJobs {
   void start(@TempDir Path dir) throws IOException {
     first = new Site(Files.createDirectory(dir.resolve("first")));
     second = new Site(Files.createDirectory(dir.resolve("second")));
+    first.startVolumeJob();
+    second.startVolumeJob();
   }
 
   @AfterAll

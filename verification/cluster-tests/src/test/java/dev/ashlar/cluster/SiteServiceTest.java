@@ -11,8 +11,8 @@ import dev.ashlar.replication.site.SiteAccess;
 import dev.ashlar.replication.site.SiteReplication;
 import dev.ashlar.torture.Await;
 import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
-import dev.ashlar.volume.files.VolumeDirectory;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -112,9 +112,7 @@ class SiteServiceTest {
   }
 
   private static boolean isAbsorbed(AshlarFileSystem fs) throws AshlarException {
-    return StoreFixture.isAbsorbed(
-        new VolumeDirectory(fs, RealWorld.INSTANCE, fs.resolve("/.volumes").attr().inode())
-            .entries(""));
+    return StoreFixture.isAbsorbed(new Catalog(fs, RealWorld.INSTANCE));
   }
 
   private static long applied(AshlarFileSystem fs) throws AshlarException {

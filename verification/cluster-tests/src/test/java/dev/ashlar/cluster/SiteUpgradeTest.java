@@ -4,10 +4,12 @@ import static dev.ashlar.cluster.StoreFixture.BLOCK;
 import static dev.ashlar.cluster.StoreFixture.MEMORY;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AccessKeys;
 import dev.ashlar.http.HttpServer;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.s3.S3Gateway;
 import dev.ashlar.s3.rules.StorageClasses;
@@ -35,8 +37,8 @@ import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 
 /**
- * Upgrades two sites of the last release in either order. Both programs take turns with a job for a
- * directory, a bucket with versions, its key and the volumes.
+ * Upgrades two sites of the last release in either order. The present program takes over a job for
+ * a directory, a bucket with versions, its key and the volumes.
  */
 @Tag("slow")
 final class SiteUpgradeTest {
@@ -70,6 +72,9 @@ final class SiteUpgradeTest {
     for (String volume : List.of("vm", "spare")) {
       first.volumes().create(VolumeRef.parse(volume), (long) BLOCKS * BLOCK, "");
     }
+    try (AttachedVolume volume = first.volumes().attach(VolumeRef.parse("vm"), MEMORY)) {
+      StoreFixture.write(volume, tags, 0, BLOCKS, 999);
+    }
     change(first);
     first.released(replicate("/data /buckets --volumes --s3-keys --lock=1h"));
     assertContent(second);
@@ -92,36 +97,52 @@ final class SiteUpgradeTest {
 
   private void upgradeInTurn(ReleasedSite early, ReleasedSite late) throws IOException {
     early.upgrade();
-    first.run("volume rm spare"); // which only the present program keeps
-    roundOfEachProgram();
-    first.run("volume undelete spare");
-
-    first.released(replicate("--switch"));
+    roundOfTheRelease();
+    round();
+    first.run(replicate("--switch"));
     assertReadOnly(first);
     change(second);
     first.run(replicate("--back"));
     assertContent(first);
-    roundOfEachProgram();
+    round();
 
     late.upgrade();
-    roundOfEachProgram();
-    second.released("replication promote site");
+    first.run("volume rm spare");
+    round();
+    first.run("volume undelete spare");
+    second.run("replication promote site");
     change(second);
-    first.released(replicate("--back"));
+    first.run(replicate("--back"));
     assertContent(first);
-    roundOfEachProgram();
+    round();
     first.run("fsck --verify");
     second.run("fsck --verify");
   }
 
-  private void roundOfEachProgram() throws IOException {
+  /** The release's program cannot copy converted volumes, and must leave them as they are. */
+  private void roundOfTheRelease() throws IOException {
+    int[] before = tags.clone();
     change(first);
-    first.released(replicate(""));
-    assertContent(second);
+    Shell.Result failed = first.attemptReleased(replicate(""));
+
+    assertNotEquals(0, failed.exit(), failed::toString);
+    verifyVolume(second, before);
+  }
+
+  private void round() throws IOException {
     change(first);
-    first.run(replicate(""));
+    String said = first.run(replicate(""));
+    assertTrue(said.matches("(?s).*\\([.\\d]{1,4} KiB of data.*"), said); // not the volume's 1 MiB
     assertContent(second);
     assertReadOnly(second);
+    first.settle();
+    second.settle();
+  }
+
+  private static void verifyVolume(ReleasedSite site, int[] expected) throws AshlarException {
+    try (AttachedVolume volume = site.volumes().attachReadOnly(VolumeRef.parse("vm"), MEMORY)) {
+      StoreFixture.verify(volume, expected, "vm");
+    }
   }
 
   private String replicate(String options) {
@@ -155,9 +176,7 @@ final class SiteUpgradeTest {
     assertEquals("d" + changes, site.run("ls /data").strip().replace("/", ""));
     assertArrayEquals(
         FixtureFiles.bytes(changes, BLOCK), site.attempt("cat /data/d" + changes + "/file").out());
-    try (AttachedVolume volume = site.volumes().attachReadOnly(VolumeRef.parse("vm"), MEMORY)) {
-      StoreFixture.verify(volume, tags, "vm");
-    }
+    verifyVolume(site, tags);
     withS3(
         site,
         s3 -> {

@@ -11,7 +11,7 @@ import dev.ashlar.client.transfer.Replica;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.replication.Replicator;
 import dev.ashlar.replication.StreamReader;
 import dev.ashlar.replication.StreamWriter;
@@ -20,6 +20,7 @@ import dev.ashlar.torture.Await;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.MapComparison;
 import dev.ashlar.volume.engine.VolumeConfig;
@@ -31,7 +32,6 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
@@ -287,20 +287,12 @@ class VolumeReplicationTest {
     assertArrayEquals(expected, content("stored-clone@monday"));
 
     // The cleaners of both volumes must know what they share.
-    assertArrayEquals(
-        fs.getxattr(
-            volumes.identity(VolumeRef.parse("stored-origin")), "system.volume.cloned-bytes"),
-        fs.getxattr(
-            volumes.identity(VolumeRef.parse("stored-clone")), "system.volume.origin-bytes"));
-    long log = fs.lookup(fs.lookup(Attr.ROOT, ".volumes").inode(), "stored-clone@monday").inode();
-    fs.setxattr(
-        log,
-        "system.volume.received-at",
-        "1798545600000000000".getBytes(StandardCharsets.UTF_8),
-        false,
-        true);
-    Replica received = new VolumeReplica(volumes, VolumeRef.parse("stored-clone"), _ -> {});
-    assertEquals(1_798_545_600_000_000_000L, received.named("monday").createdNs());
+    Catalog catalog = volumes.attacher().catalog();
+    long shared = fs.getattr(volumes.identity(VolumeRef.parse("stored-origin"))).size();
+    for (String volume : List.of("stored-origin", "stored-clone")) {
+      VolumeRow row = catalog.row(volumes.identity(VolumeRef.parse(volume))).orElseThrow().row();
+      assertEquals(shared, row.content().sharedBytes(), volume);
+    }
   }
 
   @Test

@@ -56,6 +56,8 @@ final class WholeClusterTest {
     verifyAndGoOn(FeatureLevel.PREVIOUS);
 
     run("upgrade");
+    verifyAll();
+    VolumeSite.settle(cluster);
     verifyAndGoOn(FeatureLevel.LATEST);
     verifyAll();
   }
@@ -110,7 +112,10 @@ final class WholeClusterTest {
   private void verifyVolumes() throws IOException {
     for (Map.Entry<String, int[]> state : states.entrySet()) {
       VolumeRef name = VolumeRef.parse(state.getKey());
-      assertTrue(LogHead.read(fs, RealWorld.INSTANCE, volumes.identity(name)).base().hasStore());
+      assertTrue(
+          LogHead.read(volumes.attacher().catalog().access(name, volumes.identity(name)))
+              .base()
+              .hasStore());
       try (AttachedVolume volume = volumes.attachReadOnly(name, StoreFixture.MEMORY)) {
         StoreFixture.verify(volume, state.getValue(), state.getKey());
       }

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.message.VolumeCommand;
 import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.volume.attachment.AttachedVolume;
 import dev.ashlar.volume.attachment.Attacher;
+import dev.ashlar.volume.attachment.SharedLog;
 import dev.ashlar.volume.catalog.AbsorptionWait;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
@@ -243,6 +244,11 @@ final class VolumeReceiver implements Replica.Receiver {
             .guard(name, old == null ? 0 : old.inode())
             .call(() ->
                 base == null ? drafts.blank(spec, true) : drafts.copy(base, baseInode, spec, true));
+    if (base != null
+        && !base.volume().equals(name.volume())
+        && catalog.find(base.withoutSnapshot()).orElse(null) instanceof Attr origin) {
+      new SharedLog(catalog, origin.inode()).noteCloned(catalog.fs.getattr(draft.log()).size());
+    }
     LeasedLog log = attacher.leases().acquire(name, draft);
     Work started =
         new Work(
