@@ -23,6 +23,9 @@ class SimulationTest {
   /** These add write-back, shared files, a loss of data, and a volume without snapshots. */
   private static final List<Long> FURTHER_SEEDS = List.of(2L, 4L, 13L);
 
+  /** Has snapshots, clones and rollbacks of volumes, and two jobs that pause. */
+  private static final long FAMILY_SEED = 7;
+
   private static final Map<Long, Simulation.Outcome> OUTCOMES = new HashMap<>();
 
   private static Simulation.Outcome run(long seed) {
@@ -51,12 +54,19 @@ class SimulationTest {
     var _ = runOnce(seed);
   }
 
+  @Test
+  @Tag("slow")
+  void familiesOfVolumesKeepTheirContent() {
+    var _ = runOnce(FAMILY_SEED);
+  }
+
   /** It needs all seeds in one JVM, and so would repeat the broadest in CI. */
   @Test
   @Tag("slow")
   void seedsExerciseEverySituation() {
     Set<Coverage> missing = EnumSet.allOf(Coverage.class);
     missing.removeAll(runOnce(BROADEST_SEED).coverage().keySet());
+    missing.removeAll(runOnce(FAMILY_SEED).coverage().keySet());
     FURTHER_SEEDS.forEach(seed -> missing.removeAll(runOnce(seed).coverage().keySet()));
     assertEquals(Set.of(), missing, "Choose seeds that exercise these situations");
   }
