@@ -10,6 +10,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Origin;
+import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;

@@ -409,7 +409,7 @@ public final class Catalog {
         : List.of();
   }
 
-  /** What the attachments of a log refer to; see {@link AttachmentRow#subject}. */
+  /** The id that the attachments of a log refer to. */
   public long subjectOf(long log) throws AshlarException {
     return row(log)
         .map(VolumeReply.Volume::row)

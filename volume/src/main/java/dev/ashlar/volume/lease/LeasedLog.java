@@ -142,7 +142,7 @@ public final class LeasedLog implements PipelinedLogFile, BaseSource, AutoClosea
    * Like {@link #checkLease}, but asks the masters unless the lease is the one that they have just
    * named.
    *
-   * @param presentEpoch see {@link LogStatus#leaseEpoch}
+   * @param presentEpoch that of the present lease; 0 if there is none, or if it is unknown
    */
   public void confirmLease(long presentEpoch) throws AshlarException {
     checkLease();

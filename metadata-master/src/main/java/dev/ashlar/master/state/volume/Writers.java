@@ -13,6 +13,7 @@ import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.internal.volume.VolumeRefusals;
+import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.protocol.message.AttachmentRow;
 import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.protocol.message.VolumeUse;
