@@ -31,6 +31,7 @@ import dev.ashlar.protocol.message.VolumeRequest;
 import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.protocol.message.VolumeSnapshotRow;
 import dev.ashlar.volume.engine.DefragmentationBudget;
+import dev.ashlar.volume.files.Bases;
 import dev.ashlar.volume.files.PinnedLog;
 import dev.ashlar.volume.files.StoreAccess;
 import dev.ashlar.volume.files.VolumeDirectory;
@@ -462,7 +463,7 @@ public final class Catalog {
 
   /** Pins the present version of a log. */
   public PinnedLog pin(VolumeRef name, long inode) throws AshlarException {
-    return PinnedLog.open(access(name, inode));
+    return Bases.pinLog(access(name, inode));
   }
 
   /**

@@ -30,6 +30,11 @@ public final class Bases implements BaseSource {
     this.ofWriter = ofWriter;
   }
 
+  /** Pins the log of a volume or a snapshot for a reader. */
+  public static PinnedLog pinLog(StoreAccess access) throws AshlarException {
+    return PinnedLog.open(access, new Bases(access, false));
+  }
+
   @Override
   public BaseImage open(LogBase base, Resources resources) throws AshlarException {
     StoreAccess.Listing files = access.filesOf(base);

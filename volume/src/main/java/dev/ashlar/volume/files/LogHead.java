@@ -20,7 +20,7 @@ public record LogHead(LogBase base, long bytes) {
   static final long STUB_BYTES = 3L * BLOCK_BYTES;
 
   public static LogHead read(StoreAccess access) throws AshlarException {
-    try (PinnedLog log = PinnedLog.open(access)) {
+    try (PinnedLog log = Bases.pinLog(access)) {
       return read(log);
     }
   }

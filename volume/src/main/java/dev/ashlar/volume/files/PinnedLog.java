@@ -53,10 +53,9 @@ public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
   }
 
   /** Opens the log of a volume or a snapshot. */
-  public static PinnedLog open(StoreAccess access) throws AshlarException {
+  static PinnedLog open(StoreAccess access, BaseSource bases) throws AshlarException {
     VolumeDirectory directory = access.directory();
-    PinnedLog log =
-        new PinnedLog(directory.fs(), directory.world(), access.log(), new Bases(access, false));
+    PinnedLog log = new PinnedLog(directory.fs(), directory.world(), access.log(), bases);
     try {
       log.access = access;
       log.empty = log.reader.size() == 0 ? EmptyLog.of(access) : null;

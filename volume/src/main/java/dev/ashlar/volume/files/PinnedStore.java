@@ -93,6 +93,13 @@ public final class PinnedStore implements AutoCloseable {
         ErrorCode.RETRY, "The store of volume " + access.volume() + " keeps changing; try again");
   }
 
+  /** The root of the store of a base; an empty one if the base has no data. */
+  public static StoreRoot readRoot(StoreAccess access, LogBase base) throws AshlarException {
+    return base.hasData()
+        ? readRoot(access.directory(), access.filesOf(base).list())
+        : new StoreRoot();
+  }
+
   /** Reads only the root of a store's present version. */
   public static StoreRoot readRoot(VolumeDirectory directory, List<VolumeReply.StoreFile> files)
       throws AshlarException {

@@ -17,7 +17,6 @@ import dev.ashlar.volume.log.BaseSource;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.migration.OldAttributes;
 import dev.ashlar.volume.store.StoreImage;
-import dev.ashlar.volume.store.StoreRoot;
 import java.util.List;
 import java.util.Optional;
 
@@ -64,11 +63,6 @@ public record StoreAccess(VolumeDirectory directory, String volume, long log) {
               ErrorCode.VERSION_GONE, "The volume or snapshot was removed or replaced", e)
           : e;
     }
-  }
-
-  /** The root of the store of a base; an empty one if the base has no data. */
-  public StoreRoot root(LogBase base) throws AshlarException {
-    return base.hasData() ? PinnedStore.readRoot(directory, filesOf(base).list()) : new StoreRoot();
   }
 
   /** A frozen log of the store. */

@@ -230,7 +230,7 @@ final class FollowingVolume {
 
   private View advance() throws AshlarException {
     long seenBytes = seen.bytes();
-    PinnedLog newest = PinnedLog.open(access);
+    PinnedLog newest = Bases.pinLog(access);
     try {
       seen.advance(seenBytes, newest.reader().size());
     } catch (AshlarException e) {

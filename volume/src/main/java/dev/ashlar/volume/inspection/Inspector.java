@@ -18,6 +18,7 @@ import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.files.LossFinder;
 import dev.ashlar.volume.files.LossMap;
 import dev.ashlar.volume.files.PinnedLog;
+import dev.ashlar.volume.files.PinnedStore;
 import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.store.StoreImage;
@@ -96,7 +97,7 @@ public record Inspector(Catalog catalog) {
       }
       LogBase base = Footer.readBase(log, footer.position());
       VolumeSizes sizes = new VolumeSizes(catalog);
-      StoreRoot root = catalog.access(name, inode).root(base);
+      StoreRoot root = PinnedStore.readRoot(catalog.access(name, inode), base);
       if (!root.keeps(base.epoch())) {
         throw StoreImage.released();
       }

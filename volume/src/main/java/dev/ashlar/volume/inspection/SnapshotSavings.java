@@ -11,6 +11,7 @@ import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.files.LogExtents;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.PinnedLog;
+import dev.ashlar.volume.files.PinnedStore;
 import dev.ashlar.volume.files.StateFigures;
 import dev.ashlar.volume.log.Epoch;
 import dev.ashlar.volume.log.Footer;
@@ -143,7 +144,7 @@ final class SnapshotSavings {
     }
     StoreRoot root = roots.get(base.store());
     if (root == null || !root.keeps(base.epoch())) {
-      root = catalog.access(name, snapshot).root(base);
+      root = PinnedStore.readRoot(catalog.access(name, snapshot), base);
       roots.put(base.store(), root);
     }
     if (!root.keeps(base.epoch())) {

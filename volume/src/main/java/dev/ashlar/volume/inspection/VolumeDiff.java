@@ -20,6 +20,7 @@ import dev.ashlar.volume.engine.VolumeMemory;
 import dev.ashlar.volume.files.Bases;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.files.PinnedLog;
+import dev.ashlar.volume.files.PinnedStore;
 import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.store.StoreRoot;
 import java.nio.ByteBuffer;
@@ -138,7 +139,8 @@ public final class VolumeDiff implements AutoCloseable {
     if (!earlier.isStub()) {
       return Optional.empty();
     }
-    StoreRoot root = catalog.access(earlier.name, earlier.file.inode()).root(earlier.base());
+    StoreRoot root =
+        PinnedStore.readRoot(catalog.access(earlier.name, earlier.file.inode()), earlier.base());
     for (StoreRoot.AbsorbedLog log :
         later.isStub() ? List.<StoreRoot.AbsorbedLog>of() : root.logs()) {
       if (log.epoch().equals(earlier.base().epoch())

@@ -16,8 +16,10 @@ import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.DamagedLog;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.files.Bases;
 import dev.ashlar.volume.files.OpenFile;
 import dev.ashlar.volume.files.PinnedLog;
+import dev.ashlar.volume.files.PinnedStore;
 import dev.ashlar.volume.files.StoreAccess;
 import dev.ashlar.volume.lease.RowDraft;
 import dev.ashlar.volume.log.LogBase;
@@ -36,7 +38,7 @@ record FrozenVolume(Catalog catalog, VolumeRef name, Attr file) {
   void copyTo(RowDraft draft) throws AshlarException {
     StoreAccess access = catalog.access(name, file.inode());
     LogBase base;
-    try (PinnedLog log = PinnedLog.open(access)) {
+    try (PinnedLog log = Bases.pinLog(access)) {
       base = new DamagedLog(log).base();
     }
     LogBase copied = base.hasData() ? copyStore(access, base, draft.row().id()) : base;
@@ -63,7 +65,7 @@ record FrozenVolume(Catalog catalog, VolumeRef name, Attr file) {
           name.title()
               + " is part of the snapshot of a directory, and its store may have the data of other volumes; use credentials without limits, or 'ashlar volume export'");
     }
-    if (!access.root(base).keeps(base.epoch())) {
+    if (!PinnedStore.readRoot(access, base).keeps(base.epoch())) {
       throw StoreImage.released();
     }
     List<VolumeReply.StoreFile> files = access.filesOf(base).list();

@@ -58,6 +58,10 @@ public final class Permissions {
     return scope;
   }
 
+  VolumeScope volumes() {
+    return new VolumeScope(t, caller, this::allowsByPath);
+  }
+
   /** The files whose bytes the sender of the current command may replace with a copy. */
   public static LongPredicate relocatable(Changes c) {
     Caller caller = c.caller();
@@ -113,11 +117,11 @@ public final class Permissions {
   }
 
   boolean allows(long inode, int wanted) {
-    return allowsByPath(inode, wanted) || new VolumeRights(t, caller, this).opens(inode, wanted);
+    return allowsByPath(inode, wanted) || volumes().opens(inode, wanted);
   }
 
   /** Like {@link #allows}, without what the rows of volumes add. */
-  boolean allowsByPath(long inode, int wanted) {
+  private boolean allowsByPath(long inode, int wanted) {
     InodeRow row = t.inode(inode);
     if (row == null) {
       Tombstones.Tombstone deleted = Tombstones.find(t, inode);
@@ -160,7 +164,7 @@ public final class Permissions {
 
   boolean isInScope(InodeRow row) {
     return anyName(row, name -> grants(name, Mode.READ, true), true)
-        || new VolumeRights(t, caller, this).opens(row.attr().inode(), Mode.READ);
+        || volumes().opens(row.attr().inode(), Mode.READ);
   }
 
   /** Whether the caller has the rights of the inode's owner. */
@@ -270,7 +274,7 @@ public final class Permissions {
   }
 
   private boolean isOpenedByRow(@Nullable EntryRow entry) {
-    return entry != null && new VolumeRights(t, caller, this).opens(entry.inode(), STAT);
+    return entry != null && volumes().opens(entry.inode(), STAT);
   }
 
   /** Requires ownership. As with fchmod, an open file need not be reachable by its path. */

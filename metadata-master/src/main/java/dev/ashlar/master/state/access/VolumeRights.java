@@ -10,22 +10,17 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
-import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeCommand;
 import dev.ashlar.protocol.message.VolumeRow;
-import java.util.Objects;
 import java.util.stream.IntStream;
-import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** What a restricted caller may do with volumes, as their rows decide it. */
 public record VolumeRights(Tables t, Caller caller, Permissions permissions) {
-  /** Bounds the search for the caller's volumes among the members of a store. */
-  private static final int MAX_MEMBERS = 8_192;
 
   public VolumeRights(Tables t, Caller caller) {
     this(t, caller, new Permissions(t, caller));
@@ -35,26 +30,17 @@ public record VolumeRights(Tables t, Caller caller, Permissions permissions) {
     return new VolumeTable(t);
   }
 
+  private VolumeScope scope() {
+    return permissions.volumes();
+  }
+
   public boolean mayRead(VolumeRow volume) {
-    return allows(volume, Mode.READ);
+    return scope().mayRead(volume);
   }
 
-  private boolean allows(VolumeRow volume, int wanted) {
-    return isWithinLimit(volume) || permissions.allowsByPath(volume.log(), wanted);
-  }
-
-  /** The name of a removed volume may have got another owner. */
-  private boolean isWithinLimit(VolumeRow volume) {
-    VolumeRow.Removal removal = volume.removal();
-    return removal == null
-        ? covers(volume.name())
-        : removal.remover().equals(caller.name())
-            && removal.limit().equals(caller.volume())
-            && removal.revokedUntilMs() == RevocationTable.revokedUntilMs(t, caller.name());
-  }
-
-  private boolean covers(String name) {
-    return !caller.volume().isEmpty() && VolumeFiles.isCovered(name, caller.volume());
+  /** The volumes of a store that the caller may read. */
+  public Stream<VolumeRow> membersOf(long store) {
+    return scope().membersOf(store);
   }
 
   /** What the row of a volume records when the caller removes it. */
@@ -70,7 +56,7 @@ public record VolumeRights(Tables t, Caller caller, Permissions permissions) {
   /** Passes for a volume that is gone, so that its command fails with a better reason. */
   public void requireWrite(long volume) {
     VolumeRow row = volumes().find(volume);
-    if (row != null && !allows(row, Mode.WRITE)) {
+    if (row != null && !scope().allows(row, Mode.WRITE)) {
       permissions.require(row.log(), Mode.WRITE);
     }
   }
@@ -78,7 +64,7 @@ public record VolumeRights(Tables t, Caller caller, Permissions permissions) {
   /** Like {@link #requireWrite}, for a command that removes or replaces the volume's file. */
   public void requireOwner(long volume) {
     VolumeRow row = volumes().find(volume);
-    if (row != null && !isWithinLimit(row)) {
+    if (row != null && !scope().isWithinLimit(row)) {
       permissions.require(volumes().directory(), Mode.WRITE | Mode.SEARCH);
       permissions.requireOwner(Inodes.existing(t, row.log()), "remove, rename or replace it");
     }
@@ -95,48 +81,11 @@ public record VolumeRights(Tables t, Caller caller, Permissions permissions) {
 
   /** Requires the right to give a volume this name. */
   public void requireName(String name) {
-    if (!covers(name)) {
+    if (!scope().covers(name)) {
       long directory = volumes().directory();
       var _ = permissions.requireLookup(permissions.directory(directory), name);
       permissions.require(directory, Mode.WRITE | Mode.SEARCH);
     }
-  }
-
-  /** Whether the rows open a file that neither its name nor its mode does. */
-  boolean opens(long id, int wanted) {
-    long inode = SnapshotIds.inode(id);
-    StoreFileRow file = new StoreTable(t).file(inode);
-    if (file == null) {
-      VolumeRow volume = SnapshotIds.isFrozen(id) ? null : volumes().ofFile(inode);
-      return volume != null && isWithinLimit(volume);
-    }
-    if ((wanted & ~Mode.READ) != 0) {
-      return false;
-    }
-    return hasOwnWrites(file)
-        || ((wanted == Permissions.STAT || file.kind() == StoreFileRow.Kind.INDEX)
-            && membersOf(file.store()).findAny().isPresent());
-  }
-
-  /** A later volume can have the name of a deleted one, but is then within the same prefix. */
-  private boolean hasOwnWrites(StoreFileRow file) {
-    VolumeRow writer = volumes().find(file.volume());
-    boolean prefix = !VolumeFiles.prefixOf(caller.volume()).equals(caller.volume());
-    return (writer != null && mayRead(writer))
-        || (prefix && covers(writer == null ? file.volumeName() : writer.name()));
-  }
-
-  /** The volumes of a store that the caller may read. */
-  public Stream<VolumeRow> membersOf(long store) {
-    StoreTable stores = new StoreTable(t);
-    VolumeRow named = volumes().ofEntry(caller.volume());
-    if (named != null && stores.isMember(store, named.id()) && caller.path().isEmpty()) {
-      return Stream.of(named);
-    }
-    return LongStream.of(stores.members(store, MAX_MEMBERS))
-        .mapToObj(volumes()::find)
-        .filter(Objects::nonNull)
-        .filter(this::mayRead);
   }
 
   /**
