@@ -134,9 +134,9 @@ public final class DuCommand extends FileCommand {
 
     @Override
     public void leave(TreeWalk.Node directory, Start start) throws IOException {
-      if (Paths.normalize(directory.path()).equals(VolumeFiles.DIRECTORY)
-          && files.usage(directory.attr().inode()).totals() instanceof TreeReply.Totals totals) {
-        bytes = start.bytes + totals.allocatedBytes();
+      if (Paths.normalize(directory.path()).equals(VolumeFiles.DIRECTORY)) {
+        TreeReply.Totals totals = files.usage(directory.attr().inode()).totals();
+        bytes = totals == null ? bytes : start.bytes + totals.allocatedBytes();
       }
       if (!start.operand && !in.has("s")) {
         print(directory.path(), start);
@@ -150,10 +150,9 @@ public final class DuCommand extends FileCommand {
               () -> files.resolve(VolumeFiles.DIRECTORY, false),
               ErrorCode.NOT_FOUND,
               ErrorCode.PERMISSION);
-      if (directory != null
-          && directory.attr().isDirectory()
-          && files.usage(directory.attr().inode()).totals() instanceof TreeReply.Totals totals) {
-        bytes += totals.allocatedBytes() - totals.bytes();
+      if (directory != null && directory.attr().isDirectory()) {
+        TreeReply.Totals totals = files.usage(directory.attr().inode()).totals();
+        bytes += totals == null ? 0 : totals.allocatedBytes() - totals.bytes();
       }
     }
 

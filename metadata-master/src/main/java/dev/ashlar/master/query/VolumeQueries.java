@@ -97,11 +97,13 @@ public final class VolumeQueries {
   }
 
   private VolumeReply.Page get(long id) {
-    VolumeRow volume = volumes.find(id) instanceof VolumeRow named ? named : volumes.ofFile(id);
+    VolumeRow named = volumes.find(id);
+    VolumeRow volume = named != null ? named : volumes.ofFile(id);
     return page(
         volume == null || !isVisible(volume)
             ? List.of()
-            : List.of(describe(volume, Stream.ofNullable(volumes.snapshot(id)).toList())),
+            : List.of(
+                describe(volume, Optional.ofNullable(volumes.snapshot(id)).stream().toList())),
         0);
   }
 
@@ -286,9 +288,10 @@ public final class VolumeQueries {
               logs.stream()
                   .flatMapToInt(log -> IntStream.of(log.lanes()))
                   .distinct()
-                  .filter(lane ->
-                      stores.file(store, StoreFileRow.Kind.LANE, lane) instanceof StoreFileRow file
-                          && file.volume() != volume)
+                  .filter(lane -> {
+                    StoreFileRow file = stores.file(store, StoreFileRow.Kind.LANE, lane);
+                    return file != null && file.volume() != volume;
+                  })
                   .toArray());
         });
   }

@@ -281,8 +281,8 @@ public final class Declarations {
       case AttachmentCommand.LeaseVolume m ->
           NONE.awaiting(new JournalWait.Files(List.of(m.log())))
               .permittedBy(guard -> guard.volumes().requireWrite(m.volume()));
-      case AttachmentCommand.FenceVolume m when m.permit() instanceof Command.Unlink permit ->
-          footprint(permit).unlimitedOnly();
+      case AttachmentCommand.FenceVolume m when m.permit() != null ->
+          footprint(Objects.requireNonNull(m.permit())).unlimitedOnly();
       case AttachmentCommand.FenceVolume m ->
           NONE.permittedBy(guard -> guard.volumes().requireWrite(m.volume()));
       case AttachmentCommand.AbandonAttachment m ->

@@ -126,8 +126,10 @@ class WritersTest {
     }
 
     boolean holdsLease() {
-      return w.tables(
-          t -> t.lease(volume.log()) instanceof Rows.LeaseRow lease && lease.epoch() == epoch);
+      return w.tables(t -> {
+        Rows.LeaseRow lease = t.lease(volume.log());
+        return lease != null && lease.epoch() == epoch;
+      });
     }
 
     void release() {

@@ -18,6 +18,7 @@ import java.util.stream.IntStream;
  * programs, from the read-only root of this machine. Its only network is a relay from its own
  * loopback ports to those of the cluster.
  */
+@SuppressWarnings("InlineFormatString") // whole scripts would hide the code around them
 final class GuestHost {
   /** An emulated JVM can need a minute to start. */
   private static final Duration SCRIPT_LIMIT = Duration.ofMinutes(6);

@@ -121,9 +121,10 @@ class VolumeBacklogTest extends StoreFixture {
         jobs.stream().allMatch(job -> job.totals().count() > 0 && job.totals().count() < all));
     InProcessCluster.await(
         "health to count them",
-        () ->
-            fs.admin().health().volumes() instanceof HealthReport.Provisioning totals
-                && totals.count() == all);
+        () -> {
+          HealthReport.Provisioning totals = fs.admin().health().volumes();
+          return totals != null && totals.count() == all;
+        });
     for (String volume : names) {
       volumes.removeWithSnapshots(name(volume));
     }

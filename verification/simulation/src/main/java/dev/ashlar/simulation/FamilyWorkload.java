@@ -23,7 +23,6 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Function;
-import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 
 /**
@@ -40,7 +39,7 @@ final class FamilyWorkload {
   private static final int MAX_VOLUMES = 4;
   private static final int MAX_SNAPSHOTS = 8;
   private static final Duration IO_TIMEOUT = Duration.ofSeconds(30);
-  private static final LongSupplier MEMORY = () -> 4 << 20;
+  private static final long MEMORY_BYTES = 4 << 20;
 
   /** These say that the cluster has given up data that it should have kept. */
   private static final Set<ErrorCode> LOSSES =
@@ -188,7 +187,7 @@ final class FamilyWorkload {
 
   private void write(VolumeService volumes, String name) throws AshlarException {
     int[] content = content(name);
-    try (AttachedVolume volume = volumes.attach(VolumeRef.parse(name), MEMORY)) {
+    try (AttachedVolume volume = volumes.attach(VolumeRef.parse(name), () -> MEMORY_BYTES)) {
       states.remove(name);
       for (int i = random.nextInt(3); i >= 0; i--) {
         int first = random.nextInt(4) == 0 ? 0 : random.nextInt(BLOCKS);
@@ -211,7 +210,8 @@ final class FamilyWorkload {
   private void check(VolumeService volumes, String name) throws AshlarException {
     ByteBuffer data = ByteBuffer.allocate(BLOCKS * BLOCK_BYTES);
     boolean absorbed;
-    try (AttachedVolume volume = volumes.attachReadOnly(VolumeRef.parse(name), MEMORY)) {
+    try (AttachedVolume volume =
+        volumes.attachReadOnly(VolumeRef.parse(name), () -> MEMORY_BYTES)) {
       volume.read(0, data);
       absorbed =
           name.contains("@") && volumes.attacher().catalog().get(VolumeRef.parse(name)).size() == 0;

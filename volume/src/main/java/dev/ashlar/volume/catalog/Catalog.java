@@ -336,8 +336,8 @@ public final class Catalog {
       return row.get().row();
     }
     OldAttributes old = new OldAttributes(fs, log);
-    return volumeDirectory().label(log).map(VolumeLabel::volume).orElse(null)
-            instanceof VolumeRow labelled
+    VolumeRow labelled = volumeDirectory().label(log).map(VolumeLabel::volume).orElse(null);
+    return labelled != null
         ? labelled
         : VolumeRow.of(
             0,
@@ -390,8 +390,8 @@ public final class Catalog {
     VolumeLabel label = volumeDirectory().label(file.inode()).orElse(null);
     OldAttributes old = new OldAttributes(fs, file.inode());
     VolumeSnapshotRow row =
-        label != null && label.snapshot() instanceof VolumeSnapshotRow labelled
-            ? labelled
+        label != null && label.snapshot() != null
+            ? label.snapshot()
             : new VolumeSnapshotRow(
                 file.inode(),
                 0,
@@ -519,7 +519,8 @@ public final class Catalog {
   public Attr requireSame(VolumeRef name, long inode) throws AshlarException {
     for (String directory :
         SnapshotIds.isFrozen(inode) ? frozenDirectories(name) : List.<String>of()) {
-      if (findIn(directory, name).orElse(null) instanceof Attr frozen && frozen.inode() == inode) {
+      Attr frozen = findIn(directory, name).orElse(null);
+      if (frozen != null && frozen.inode() == inode) {
         return frozen;
       }
     }

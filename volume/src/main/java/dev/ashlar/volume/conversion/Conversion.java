@@ -189,16 +189,16 @@ public final class Conversion {
       Map<String, Long> ages = new HashMap<>();
       strays
           .logs()
-          .forEach((name, log) ->
-              ages.put(
-                  name,
-                  labels.volume(log) instanceof VolumeRow row ? row.id() : strays.birthOf(name)));
+          .forEach((name, log) -> {
+            VolumeRow row = labels.volume(log);
+            ages.put(name, row != null ? row.id() : strays.birthOf(name));
+          });
       for (Map.Entry<String, Attr> log :
           strays.logs().entrySet().stream()
               .sorted(Map.Entry.comparingByKey(Comparator.comparing(ages::get)))
               .toList()) {
-        if (labels.volume(log.getValue()) instanceof VolumeRow labelled
-            && VolumeFiles.nameOf(labelled).equals(log.getKey())) {
+        VolumeRow labelled = labels.volume(log.getValue());
+        if (labelled != null && VolumeFiles.nameOf(labelled).equals(log.getKey())) {
           adoptLabelled(labels, labelled, log.getKey(), log.getValue());
         } else if (SnapshotNames.isValid(log.getKey())) {
           adoptOld(labels, log.getKey(), log.getValue());

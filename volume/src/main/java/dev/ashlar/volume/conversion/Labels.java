@@ -47,7 +47,13 @@ record Labels(Strays strays, Map<Long, VolumeLabel> byInode) {
   }
 
   @Nullable VolumeRow volume(Attr log) {
-    return byInode.get(log.inode()) instanceof VolumeLabel label ? label.volume() : null;
+    VolumeLabel label = byInode.get(log.inode());
+    return label == null ? null : label.volume();
+  }
+
+  private @Nullable VolumeSnapshotRow snapshot(MasterReply.Entry entry) {
+    VolumeLabel label = byInode.get(entry.attr().inode());
+    return label == null ? null : label.snapshot();
   }
 
   /** The file with its present inode, if its name fits its label. */
@@ -84,10 +90,10 @@ record Labels(Strays strays, Map<Long, VolumeLabel> byInode) {
             named.getKey().equals(VolumeFiles.nameOf(volume))
                 || !strays.logs().containsKey(named.getKey()))
         .flatMap(named -> named.getValue().stream())
-        .filter(entry ->
-            byInode.get(entry.attr().inode()) instanceof VolumeLabel label
-                && label.snapshot() instanceof VolumeSnapshotRow row
-                && row.volume() == volume.id())
+        .filter(entry -> {
+          VolumeSnapshotRow row = snapshot(entry);
+          return row != null && row.volume() == volume.id();
+        })
         .toList();
   }
 
@@ -96,8 +102,8 @@ record Labels(Strays strays, Map<Long, VolumeLabel> byInode) {
     Map<Long, VolumeSnapshotRow> rows = new TreeMap<>();
     for (MasterReply.Entry entry : snapshots) {
       long inode = entry.attr().inode();
-      if (byInode.get(inode) instanceof VolumeLabel label
-          && label.snapshot() instanceof VolumeSnapshotRow row) {
+      VolumeSnapshotRow row = snapshot(entry);
+      if (row != null) {
         rows.put(
             inode,
             new VolumeSnapshotRow(
@@ -118,10 +124,12 @@ record Labels(Strays strays, Map<Long, VolumeLabel> byInode) {
   StoreCommand.AdoptVolume adopt(VolumeRow labelled, long log, Set<Long> stores) {
     long[] own =
         byInode.entrySet().stream()
-            .filter(each ->
-                each.getValue().storeFile() instanceof StoreFileRow file
-                    && file.volume() == labelled.id()
-                    && stores.contains(file.store()))
+            .filter(each -> {
+              StoreFileRow file = each.getValue().storeFile();
+              return file != null
+                  && file.volume() == labelled.id()
+                  && stores.contains(file.store());
+            })
             .mapToLong(Map.Entry::getKey)
             .sorted()
             .toArray();
@@ -141,10 +149,13 @@ record Labels(Strays strays, Map<Long, VolumeLabel> byInode) {
         .flatMap(label -> Stream.ofNullable(label.volume()))
         .forEach(volume -> names.put(volume.id(), volume.name()));
     for (Map.Entry<Long, VolumeLabel> label : byInode.entrySet()) {
-      if (label.getValue().volume() instanceof VolumeRow clone
-          && clone.origin() instanceof VolumeRow.Origin origin
-          && names.get(origin.volume()) instanceof String name
-          && !name.equals(origin.volumeName())) {
+      VolumeRow clone = label.getValue().volume();
+      if (clone == null || clone.origin() == null) {
+        continue;
+      }
+      VolumeRow.Origin origin = clone.origin();
+      String name = names.getOrDefault(origin.volume(), origin.volumeName());
+      if (!name.equals(origin.volumeName())) {
         VolumeRow renamed =
             clone.withOrigin(new VolumeRow.Origin(origin.volume(), name, origin.snapshot()));
         label.setValue(new VolumeLabel(renamed, null, null));

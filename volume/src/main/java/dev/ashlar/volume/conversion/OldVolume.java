@@ -68,8 +68,8 @@ record OldVolume(
   Optional<StoreCommand.AdoptVolume> read() throws AshlarException {
     List<VolumeSnapshotRow> snapshots = new ArrayList<>();
     for (MasterReply.Entry entry : strays.snapshotsOf(name)) {
-      if (labelled.get(entry.attr().inode()) instanceof VolumeSnapshotRow row) {
-        snapshots.add(row);
+      if (labelled.containsKey(entry.attr().inode())) {
+        snapshots.add(labelled.get(entry.attr().inode()));
         continue;
       }
       VolumeSnapshotRow described =

@@ -53,7 +53,8 @@ record Strays(
             new ArrayList<>());
     for (MasterReply.Entry entry : entries) {
       String name = entry.name();
-      if (OldLink.of(entry).orElse(null) instanceof OldLink link) {
+      OldLink link = OldLink.of(entry).orElse(null);
+      if (link != null) {
         strays.links.computeIfAbsent(link.volume(), _ -> new ArrayList<>()).add(link);
       } else if (!known.contains(entry.attr().inode())) {
         strays.add(name, entry);

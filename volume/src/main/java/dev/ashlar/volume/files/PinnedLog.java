@@ -29,7 +29,6 @@ public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
         throw new IllegalStateException("The log was opened without its store");
       };
 
-  private final AshlarFileSystem fs;
   private final FileReader reader;
   private final KnownLosses losses;
   private final BaseSource bases;
@@ -46,7 +45,7 @@ public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
   /** The same with bases, which it takes over. */
   public PinnedLog(AshlarFileSystem fs, World world, long inode, BaseSource bases)
       throws AshlarException {
-    this.fs = fs;
+
     reader = fs.reader(inode);
     losses = new KnownLosses(fs, world, reader.attr());
     this.bases = bases;

@@ -45,9 +45,8 @@ public record StoreAccess(VolumeDirectory directory, String volume, long log) {
       List<VolumeReply.StoreFile> files =
           directory.storeFiles(volume, base.store(), content == null ? null : content.lanes(), 0);
       // The log may have been converted since.
-      return files.isEmpty()
-              && content == null
-              && content().orElse(null) instanceof LogState converted
+      LogState converted = files.isEmpty() && content == null ? content().orElse(null) : null;
+      return converted != null
           ? directory.storeFiles(volume, base.store(), converted.lanes(), 0)
           : files;
     };

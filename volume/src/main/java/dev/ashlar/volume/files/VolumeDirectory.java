@@ -15,8 +15,6 @@ import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeLabel;
 import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.protocol.message.VolumeRequest;
-import dev.ashlar.protocol.message.VolumeRow;
-import dev.ashlar.protocol.message.VolumeSnapshotRow;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.volume.migration.OldLink;
 import java.util.ArrayList;
@@ -71,11 +69,9 @@ public record VolumeDirectory(AshlarFileSystem fs, World world, long inode) {
   public Optional<LogState> content(long log) throws AshlarException {
     return label(log)
         .map(label ->
-            label.volume() instanceof VolumeRow volume
-                ? volume.content()
-                : label.snapshot() instanceof VolumeSnapshotRow snapshot
-                    ? snapshot.content()
-                    : null);
+            label.volume() != null
+                ? label.volume().content()
+                : label.snapshot() != null ? label.snapshot().content() : null);
   }
 
   /**

@@ -246,7 +246,8 @@ final class SharedVolume implements BlockDevice {
     transition.lock();
     try {
       requireNotRevoked();
-      if (writer instanceof AttachedVolume current) {
+      AttachedVolume current = writer;
+      if (current != null) {
         return current;
       }
       attacher.catalog().roles(name).requireNoCopy(); // a lease would hold up its job
@@ -293,8 +294,8 @@ final class SharedVolume implements BlockDevice {
       }
       timeline = standing.timeline();
     }
-    if (standing.ended() instanceof String cause) {
-      revoked.complete(cause);
+    if (standing.ended() != null) {
+      revoked.complete(standing.ended());
     }
     requireNotRevoked();
     return standing;

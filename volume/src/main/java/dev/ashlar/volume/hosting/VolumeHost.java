@@ -146,9 +146,8 @@ public final class VolumeHost {
   }
 
   private synchronized boolean serves(Key key, Client client) {
-    return hosted.get(key) instanceof HostedVolume volume
-        && !volume.isRevoked()
-        && volume.serves(client);
+    HostedVolume volume = hosted.get(key);
+    return volume != null && !volume.isRevoked() && volume.serves(client);
   }
 
   /** Connects a mapping. One that may write fails with DATA_LOST if the volume needs salvaging. */

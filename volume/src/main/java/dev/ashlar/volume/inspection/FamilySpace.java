@@ -41,8 +41,8 @@ public final class FamilySpace {
     Map<String, Share> shares = new HashMap<>();
     if (!byStore.isEmpty()) {
       for (VolumeReply.Store store : catalog.stores()) {
-        if (byStore.get(store.row().id()) instanceof List<VolumeReply.Volume> members
-            && members.size() > 1) {
+        List<VolumeReply.Volume> members = byStore.getOrDefault(store.row().id(), List.of());
+        if (members.size() > 1) {
           shares.putAll(divide(store, members));
         }
       }

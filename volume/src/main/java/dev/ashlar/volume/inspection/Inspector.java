@@ -156,8 +156,8 @@ public record Inspector(Catalog catalog) {
             footer == null ? 0 : footer.logBlocks() * BLOCK_BYTES,
             file.policy(),
             modified(file).toString(),
-            volume != null && volume.origin() instanceof VolumeRow.Origin origin
-                ? origin.volumeName() + "@" + origin.snapshot()
+            volume != null && volume.origin() != null
+                ? volume.origin().volumeName() + "@" + volume.origin().snapshot()
                 : null,
             users.writer(),
             describe(snapshots, savings),

@@ -222,7 +222,8 @@ final class Absorber {
       return;
     }
     log.failure = null;
-    if (tell(result.get()) && heads.get(log) instanceof WritableLog head) {
+    WritableLog head = heads.get(log);
+    if (tell(result.get()) && head != null) {
       head.noteAnnounced();
     }
     running = null;

@@ -106,8 +106,9 @@ final class Inventory {
 
   private Log updated(VolumeReply.Volume volume, String name, Attr file, LogState content) {
     long now = catalog.world.nanoTime();
+    Log known = logs.get(file.inode());
     Log log =
-        logs.get(file.inode()) instanceof Log known && known.volumeId() == volume.row().id()
+        known != null && known.volumeId() == volume.row().id()
             ? known
             : new Log(volume, file, content, now);
     log.grewNs = log.file.size() == file.size() ? log.grewNs : now;

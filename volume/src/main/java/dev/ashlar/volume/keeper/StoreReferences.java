@@ -59,10 +59,11 @@ record StoreReferences(
         files.stream()
             .map(VolumeReply.StoreFile::row)
             .filter(file -> file.kind() == StoreFileRow.Kind.LOG)
-            .collect(Collectors.toMap(StoreFileRow::number, file -> file));
+            .collect(Collectors.toMap(StoreFileRow::number, each -> each));
     Map<StoreRoot.AbsorbedLog, StoreFileRow> needed = new LinkedHashMap<>();
     for (StoreRoot.AbsorbedLog absorbed : root.logs()) {
-      if (byToken.get(absorbed.token()) instanceof StoreFileRow file
+      StoreFileRow file = byToken.get(absorbed.token());
+      if (file != null
           && logs.stream()
               .anyMatch(log -> log.volumeId() == file.volume() && mayContinue(absorbed, log))) {
         needed.put(absorbed, file);

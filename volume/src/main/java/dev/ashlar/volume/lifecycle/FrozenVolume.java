@@ -10,7 +10,6 @@ import dev.ashlar.protocol.message.VolumeCommand;
 import dev.ashlar.protocol.message.VolumeLabel;
 import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.protocol.message.VolumeRow;
-import dev.ashlar.protocol.message.VolumeSnapshotRow;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.engine.DamagedLog;
@@ -74,9 +73,9 @@ record FrozenVolume(Catalog catalog, VolumeRef name, Attr file) {
             .directory()
             .label(file.inode())
             .map(label ->
-                label.volume() instanceof VolumeRow row
-                    ? row.id()
-                    : label.snapshot() instanceof VolumeSnapshotRow row ? row.volume() : 0L)
+                label.volume() != null
+                    ? label.volume().id()
+                    : label.snapshot() != null ? label.snapshot().volume() : 0L)
             .orElse(0L);
     VolumeRow changed = null;
     for (VolumeReply.StoreFile each : files) {

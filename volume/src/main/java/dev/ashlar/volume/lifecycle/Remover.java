@@ -126,10 +126,11 @@ record Remover(Leases leases) {
         }
         for (Map.Entry<VolumeRef, TreeReply.Protection> held :
             catalog().protections(prefix).entrySet()) {
-          if (selected.test(held.getKey())
-              && DirectoryRecall.isOnlyHeldOpen(held.getValue())
-              && catalog().find(held.getKey()).orElse(null) instanceof Attr file) {
-            recall.request(file.inode());
+          if (selected.test(held.getKey()) && DirectoryRecall.isOnlyHeldOpen(held.getValue())) {
+            Attr file = catalog().find(held.getKey()).orElse(null);
+            if (file != null) {
+              recall.request(file.inode());
+            }
           }
         }
         if (!recall.pause()) {

@@ -354,7 +354,8 @@ public final class VolumeService {
 
   /** Removes a read-only copy, if it exists, with its last round and its role. */
   public void removeCopy(VolumeRef name) throws AshlarException {
-    if (catalog.find(name).orElse(null) instanceof Attr log) {
+    Attr log = catalog.find(name).orElse(null);
+    if (log != null) {
       var _ =
           new Remover(leases).remove(name, log.inode(), VolumeCommand.Disposal.DELETE_COPY, true);
     }

@@ -60,6 +60,7 @@ public record OldAttributes(AshlarFileSystem fs, long inode) {
         .map(text -> new BigInteger(text).longValue());
   }
 
+  @SuppressWarnings("EnumOrdinal") // it is the stored format
   public Optional<Notice> notice() throws AshlarException {
     return get("base")
         .filter(NOTICE.asMatchPredicate())

@@ -140,7 +140,8 @@ public final class TokenAttachment implements Attachment {
 
   @Override
   public Lease acquire(AttachmentCommand.Purpose purpose) throws AshlarException {
-    if (refusal instanceof AshlarException refused) {
+    AshlarException refused = refusal;
+    if (refused != null) {
       throw refused;
     }
     requireStanding();
@@ -177,7 +178,8 @@ public final class TokenAttachment implements Attachment {
   }
 
   private void requireStanding() throws AshlarException {
-    if (standing().ended() instanceof String cause) {
+    String cause = standing().ended();
+    if (cause != null) {
       throw new AshlarException(ErrorCode.NOT_FOUND, "The attachment has ended: " + cause);
     }
   }

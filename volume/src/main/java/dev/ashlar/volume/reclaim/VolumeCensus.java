@@ -148,10 +148,8 @@ final class VolumeCensus {
         if (!entry.isSettled() && !deadline.expired()) {
           refresh(entry);
         }
-        if (entry.row instanceof VolumeReply.Volume row
-            && entry.garbageBytes > 0
-            && entry.isSettled()
-            && !deadline.expired()) {
+        VolumeReply.Volume row = entry.row;
+        if (row != null && entry.garbageBytes > 0 && entry.isSettled() && !deadline.expired()) {
           long inputs =
               Objects.hash(
                   allFiles,

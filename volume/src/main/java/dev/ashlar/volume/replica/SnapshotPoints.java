@@ -39,7 +39,8 @@ record SnapshotPoints(Catalog catalog, VolumeRef name) {
 
   private static Point point(String name, VolumeReply.Snapshot snapshot, long cluster) {
     Attr log = snapshot.file();
-    if (snapshot.row().receipt() instanceof VolumeSnapshotRow.Receipt receipt) {
+    VolumeSnapshotRow.Receipt receipt = snapshot.row().receipt();
+    if (receipt != null) {
       return new Point(name, receipt.guid(), receipt.timeNs());
     }
     // Frozen inode numbers are reused for other versions of the log, so add the size.

@@ -131,13 +131,14 @@ final class VolumeReceiver implements Replica.Receiver {
     LeasedLog left =
         earlier == null ? null : attacher.leases().acquireAfterWriter(name, earlier.draft());
     try {
-      if (catalog.find(name).orElse(null) instanceof Attr log) {
+      Attr present = catalog.find(name).orElse(null);
+      if (present != null) {
         old =
             attacher
                 .leases()
                 .acquireUnused(
                     name,
-                    log.inode(),
+                    present.inode(),
                     left == null ? LeaseSource.DETACH_WAIT : LeaseSource.TAKEOVER_WAIT);
         requireUnchanged(
             old,
@@ -244,9 +245,11 @@ final class VolumeReceiver implements Replica.Receiver {
             .guard(name, old == null ? 0 : old.inode())
             .call(() ->
                 base == null ? drafts.blank(spec, true) : drafts.copy(base, baseInode, spec, true));
-    if (base != null
-        && !base.volume().equals(name.volume())
-        && catalog.find(base.withoutSnapshot()).orElse(null) instanceof Attr origin) {
+    Attr origin =
+        base == null || base.volume().equals(name.volume())
+            ? null
+            : catalog.find(base.withoutSnapshot()).orElse(null);
+    if (origin != null) {
       new SharedLog(catalog, origin.inode()).noteCloned(catalog.fs.getattr(draft.log()).size());
     }
     LeasedLog log = attacher.leases().acquire(name, draft);

@@ -83,7 +83,8 @@ public record CreationRules(Changes c, Caller caller, Permissions permissions, E
     m.files().stream()
         .limit(ExtentCommand.Freeze.MAX_FILES)
         .forEach(file -> {
-          if (new VolumeTable(c).ofFile(file.source()) instanceof VolumeRow volume) {
+          VolumeRow volume = new VolumeTable(c).ofFile(file.source());
+          if (volume != null) {
             new VolumeRights(c, caller, permissions).requireOwner(volume.id());
           } else {
             entries.create(m.directory(), file.name(), NodeType.FILE);

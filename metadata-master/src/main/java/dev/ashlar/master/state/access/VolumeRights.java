@@ -104,8 +104,8 @@ public record VolumeRights(Tables t, Caller caller, Permissions permissions) {
 
   /** Whether a volume has all its grants in a store. */
   public boolean hasGrants(VolumeRow volume, long store) {
-    return new StoreTable(t).grants(volume.id(), store) instanceof StoreTable.GrantState state
-        && state.complete();
+    StoreTable.GrantState state = new StoreTable(t).grants(volume.id(), store);
+    return state != null && state.complete();
   }
 
   /**

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.protocol.message.VolumeSnapshotRow;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -32,13 +33,13 @@ public record VolumePaths(Tables t) {
     StoreTable stores = new StoreTable(t);
     StoreFileRow file = stores.file(inode);
     if (file == null) {
+      VolumeRow volume = volumes.ofFile(inode);
       return Stream.of(
-          volumes.ofFile(inode) instanceof VolumeRow volume
-              ? path(volume, volumes.snapshot(inode))
-              : Inodes.path(t, inode));
+          volume != null ? path(volume, volumes.snapshot(inode)) : Inodes.path(t, inode));
     }
     if (file.kind() == StoreFileRow.Kind.LOG) {
-      return Stream.ofNullable(volumes.find(file.volume())).map(volume -> path(volume, null));
+      return Optional.ofNullable(volumes.find(file.volume())).stream()
+          .map(volume -> path(volume, null));
     }
     return LongStream.of(stores.members(file.store(), MAX_MEMBERS))
         .mapToObj(volumes::find)

@@ -122,7 +122,8 @@ public final class WriterCommands {
   }
 
   public Message acquire(long client, long inode) {
-    if (new Thawing(c).forTransfer(Inodes.writableFile(c, inode)) instanceof ErrorReply retry) {
+    ErrorReply retry = new Thawing(c).forTransfer(Inodes.writableFile(c, inode));
+    if (retry != null) {
       return retry;
     }
     new WriteAdmission(c).requireFree(inode);

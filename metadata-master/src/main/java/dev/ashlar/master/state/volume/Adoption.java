@@ -164,7 +164,8 @@ record Adoption(Changes c, DirectoryEntries names) {
       requireAllListed(directory, volume);
     }
     for (long inode : m.ownFiles()) {
-      if (new StoreTable(c).file(inode) instanceof StoreFileRow file && file.volume() == 0) {
+      StoreFileRow file = new StoreTable(c).file(inode);
+      if (file != null && file.volume() == 0) {
         rows.put(file.ownedBy(volume.id(), ""));
       }
     }
@@ -240,9 +241,9 @@ record Adoption(Changes c, DirectoryEntries names) {
     if (origin == null) {
       return null;
     }
+    VolumeRow source = volumes().ofEntry(origin.volumeName());
     long id =
-        volumes().ofEntry(origin.volumeName()) instanceof VolumeRow source
-                && source.content().newest().store() == clone.content().newest().store()
+        source != null && source.content().newest().store() == clone.content().newest().store()
             ? source.id()
             : 0;
     return new VolumeRow.Origin(id, origin.volumeName(), origin.snapshot());

@@ -234,11 +234,11 @@ public final class StoreCommands {
     names.remove(directory, name, Inodes.entry(c, directory, name));
     // A file that is still linked for an earlier release has no row, so nothing else would remove
     // it.
-    for (int links = 0;
-        links < Changes.ENTRY_BUDGET
-            && c.inode(file.inode()) instanceof InodeRow left
-            && left.parent() == directory;
-        links++) {
+    for (int links = 0; links < Changes.ENTRY_BUDGET; links++) {
+      InodeRow left = c.inode(file.inode());
+      if (left == null || left.parent() != directory) {
+        break;
+      }
       new VolumeMoves(c, names).removeFile(file.inode());
     }
   }
@@ -358,13 +358,14 @@ public final class StoreCommands {
     LogState old = draft.content();
     long store = old.base().store() != 0 ? old.base().store() : newStore(StoreRow.State.COPYING);
     InodeRow file = Inodes.writableFile(c, m.inode());
+    LeaseRow lease = c.lease(m.inode());
     if (Objects.requireNonNull(stores.find(store)).state() != StoreRow.State.COPYING
         || m.kind() == StoreFileRow.Kind.LOG
         || stores.file(store, m.kind(), m.number()) != null
         || old.lanes().length == LogState.MAX_LANES
         || file.attr().links() != 0
-        || !(c.lease(m.inode()) instanceof LeaseRow lease
-            && lease.client() == c.owner().client())) {
+        || lease == null
+        || lease.client() != c.owner().client()) {
       throw new Refusal(
           ErrorCode.INVALID,
           "Only a staged file of the sender can join a store, and only one that is being copied");

@@ -220,7 +220,8 @@ final class Writers {
   void revoke(long permit) {
     for (AttachmentRow row : attachments.of(volume.id())) {
       if (row.terms().permit() == permit) {
-        if (leaseHolder() instanceof AttachmentRow holder && holder.id() == row.id()) {
+        AttachmentRow holder = leaseHolder();
+        if (holder != null && holder.id() == row.id()) {
           endLease();
         }
         end(row);
