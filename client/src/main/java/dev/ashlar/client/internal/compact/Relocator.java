@@ -255,7 +255,9 @@ final class Relocator {
 
     Copy(List<Extent> extents) {
       for (Extent extent : extents) {
-        sources.put(extent.movedTo(length));
+        // Its reads span the gaps between extents, and ranges that are no longer live.
+        StoredChunk chunk = extent.chunk().withZerosForHiddenBytes();
+        sources.put(new Extent(length, length + extent.length(), chunk, extent.chunkOffset()));
         movable.put(extent.movedTo(length));
         length += extent.length();
       }
@@ -288,7 +290,7 @@ final class Relocator {
       StoredChunk fresh =
           live == null || live.chunk().place().version() != old.version()
               ? null
-              : StoredChunk.of(live.chunk());
+              : StoredChunk.of(live.chunk()).withZerosForHiddenBytes();
       for (Extent source : sources.toList()) {
         if (!source.isHole() && source.chunk().id() == old.chunk()) {
           sources.put(new Extent(source.offset(), source.end(), fresh, source.chunkOffset()));

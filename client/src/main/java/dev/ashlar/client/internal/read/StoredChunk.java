@@ -51,6 +51,14 @@ public record StoredChunk(
     }
   }
 
+  /**
+   * The same chunk for a reader that skips the bytes which its token hides, and so accepts zeros
+   * for them.
+   */
+  public StoredChunk withZerosForHiddenBytes() {
+    return grant == null ? this : new StoredChunk(policy, place, shared);
+  }
+
   public long id() {
     return place.chunk();
   }
