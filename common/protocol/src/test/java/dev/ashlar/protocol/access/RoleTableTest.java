@@ -59,7 +59,7 @@ class RoleTableTest {
       CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule MoveVersion Demote Reinstate
       CreateSnapshotSet PutSiteJob RemoveSiteJob SettleRestored HideVersion
       CreateVolume CloneVolume CreateDraft SaveTransfer PublishDraft RollBackVolume RenameVolume RemoveVolume
-      ConfigureVolume NoteSharing LeaseVolume FenceVolume Unfence RecallMappings
+      ConfigureVolume NoteSharing LeaseVolume FenceVolume Unfence RecallMappings AbandonAttachment
       """;
   private static final String SCAN =
       """
