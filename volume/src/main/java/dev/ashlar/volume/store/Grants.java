@@ -27,7 +27,9 @@ public final class Grants {
    */
   public record Grantee(long volume, Set<Epoch> epochs, Set<Integer> lanes) {}
 
-  private final Store store;
+  private final StoreFiles files;
+  private final StoreRoot root;
+  private final IndexReader reader;
   private List<Grantee> grantees = List.of();
 
   /** By volume, its blocks in the segments that a sweep is filling. */
@@ -35,8 +37,10 @@ public final class Grants {
 
   private boolean unpublished;
 
-  Grants(Store store) {
-    this.store = store;
+  Grants(StoreFiles files, StoreRoot root, IndexReader reader) {
+    this.files = files;
+    this.root = root;
+    this.reader = reader;
   }
 
   /** Names the volumes whose grants are to follow the blocks that a sweep moves. */
@@ -51,25 +55,20 @@ public final class Grants {
     Map<LanePosition, BitSet> segments = new LinkedHashMap<>();
     List<Lineage.Ancestry> ancestries = ancestries(grantee);
     for (long block = 0; block < IndexReader.END; ) {
-      IndexReader.Slot slot = store.reader.locate(store.root.tree, block);
+      IndexReader.Slot slot = reader.locate(root.tree, block);
       // The blocks of a lost leaf are unreadable anyway.
       for (IndexPage.Leaf leaf :
           Calls.orElse(
-              () -> store.reader.leaves(List.of(slot)),
-              List.<IndexPage.Leaf>of(),
-              ErrorCode.DATA_LOST)) {
+              () -> reader.leaves(List.of(slot)), List.<IndexPage.Leaf>of(), ErrorCode.DATA_LOST)) {
         add(leaf, ancestries, version -> grantee.lanes.contains(version.start().lane()), segments);
       }
       block = slot.end();
     }
-    store.files.putGrants(grantee.volume, segments);
+    files.putGrants(grantee.volume, segments);
   }
 
   private List<Lineage.Ancestry> ancestries(Grantee grantee) {
-    return grantee.epochs.stream()
-        .filter(store.root::keeps)
-        .map(store.root.lineage::ancestry)
-        .toList();
+    return grantee.epochs.stream().filter(root::keeps).map(root.lineage::ancestry).toList();
   }
 
   private static void add(
@@ -123,7 +122,7 @@ public final class Grants {
   void publish() throws AshlarException {
     if (unpublished) {
       for (Map.Entry<Long, Map<LanePosition, BitSet>> volume : filling.entrySet()) {
-        store.files.putGrants(volume.getKey(), volume.getValue());
+        files.putGrants(volume.getKey(), volume.getValue());
       }
       unpublished = false;
     }
@@ -144,7 +143,7 @@ public final class Grants {
           .map(segment -> new LanePosition(segment.start))
           .filter(start -> grantee.lanes.contains(start.lane()))
           .forEach(start -> none.put(start, new BitSet()));
-      store.files.putGrants(grantee.volume, none);
+      files.putGrants(grantee.volume, none);
     }
   }
 }

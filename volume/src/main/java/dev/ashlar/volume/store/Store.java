@@ -41,7 +41,7 @@ public final class Store {
   final IndexWriter index;
 
   private final LongSupplier unixSeconds;
-  final Grants grants = new Grants(this);
+  final Grants grants;
   private Set<Epoch> current = Set.of();
   private @Nullable Viewers viewers;
   private long freedBlocks;
@@ -58,6 +58,7 @@ public final class Store {
       segments.restore(StoreRoot.read(files.index(), root.segments));
     }
     reader = new IndexReader(files.index(), new PageCache(() -> cacheBytes));
+    grants = new Grants(files, root, reader);
     index = new IndexWriter(reader, files, root, pageRows);
     segments.retainLanes(files.lanes());
     for (int lane : files.lanes()) { // an interrupted writer may have left data at the end
