@@ -45,10 +45,6 @@ final class MemoryFamily implements StoreFiles {
   /** Whether every change of the epochs is followed by a sweep, as in a small store. */
   boolean alwaysRecounts = true;
 
-  /** Whether the same volumes link all lanes. */
-  boolean mergesLanes;
-
-  private final int pageRows;
   private final PageCache cache = new PageCache(() -> 1 << 20);
   private StoreRoot root = new StoreRoot();
   private long rootEnd;

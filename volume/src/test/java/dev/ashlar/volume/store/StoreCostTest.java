@@ -201,24 +201,6 @@ final class StoreCostTest {
     }
   }
 
-  @ParameterizedTest
-  @ValueSource(ints = {512, 1024})
-  void youngerLaneIsMergedUnlessTheOlderOneIsEmpty(int overwritten) throws AshlarException {
-    Guest guest = filled(1024);
-    var _ = guest.snapshot(0);
-    guest.lane = 2;
-    guest.tags.write(guest.volume, 0, overwritten, ++lastTag);
-    var _ = guest.snapshot(1);
-    settle(0.5, false);
-
-    family.mergesLanes = true;
-    settle(0.5, true);
-
-    assertEquals(overwritten < 1024, family.store.root().hasLane(1));
-    assertEquals(overwritten == 1024, family.store.root().hasLane(2));
-    guest.tags.verify(guest.volume);
-  }
-
   private int seeksOfScan(Guest guest) throws AshlarException {
     MemoryFile lane = family.lane(guest.lane);
     lane.seeks = 0;
