@@ -9,6 +9,7 @@ import static dev.ashlar.master.state.StateFixture.refused;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.state.snapshot.Schedules;
@@ -21,6 +22,7 @@ import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.LogState;
 import dev.ashlar.protocol.message.StoreCommand;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -45,6 +47,8 @@ import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The commands that create, replace, rename and remove volumes. */
 class VolumeRowsTest {
@@ -286,5 +290,37 @@ class VolumeRowsTest {
         WriteTxn txn = store.write()) {
       RecordedLog.replay("8-volumes", new MetadataState(), txn);
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void unfinishedTransferDoesNotPassToTheNextVolumeOfItsName(boolean renames) {
+    VolumeRow db = r.create("db");
+    VolumeRow draft = r.change(new CreateDraft(spec("db"), null, VolumeRow.Transfer.NONE));
+    r.change(renames ? renaming(db, "other") : removing(db, Disposal.KEEP));
+    assertNull(r.row(draft.id()));
+    assertEquals(renames ? List.of("other") : List.of(), named());
+  }
+
+  @Test
+  void draftOfASalvageTakesNoLaterBase() {
+    VolumeRow db = r.create("db");
+    StoreCommand.Authority job = r.createStore(db);
+    r.write(db);
+    StateFixture.done(r.w.ask(r.announcing(job, db.log(), 4)));
+    LogState pending = r.content(db.log());
+    var log = new ExtentRequest.Pin(db.log(), r.v.attr(db.log()).version());
+    assertEquals(
+        pending.announced(),
+        r.change(new CreateDraft(spec("db"), log, null)).content().announced());
+    for (LogState.Base base : List.of(pending.base(), pending.announced())) {
+      LogState draft = r.change(new CreateDraft(spec("db"), log, null, base)).content();
+      assertEquals(base, draft.newest());
+      assertEquals(base, draft.base());
+    }
+    var foreign = new LogState.Base(job.store(), 9, 1);
+    assertEquals(
+        pending.base(),
+        r.change(new CreateDraft(spec("db"), log, null, foreign)).content().newest());
   }
 }

@@ -11,11 +11,19 @@ import dev.ashlar.block.nbd.NbdServer;
 import dev.ashlar.block.nbd.OpenExport;
 import dev.ashlar.block.nbd.VolumeExports;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.message.AttachmentCommand;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.files.LogHead;
+import dev.ashlar.volume.hosting.Client;
+import dev.ashlar.volume.hosting.VolumeConnection;
+import dev.ashlar.volume.hosting.VolumeHost;
+import dev.ashlar.volume.lifecycle.VolumeService;
 import dev.ashlar.volume.log.LogBase;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
@@ -172,6 +180,59 @@ final class AttachedUpgradeTest {
     @Override
     public void close() throws IOException {
       channel.close();
+    }
+  }
+
+  @Test
+  void forcedDetachFencesAGuestFromBeforeTheUpgrade() throws IOException {
+    VolumeRef vm = VolumeRef.parse("vm");
+    Client guest = new Client("10.0.0.7", "10.0.0.7:1");
+    try (VolumeSite site = VolumeSite.atLevel7(dir.resolve("cluster"), false)) {
+      VolumeHost host = new VolumeHost(site.volumes, 32 << 20, false);
+      try (VolumeConnection earlier = host.connect(vm, false, guest)) {
+        VolumeClusterFixture.write(earlier, 1);
+        site.upgrade();
+        var _ = site.convert(Integer.MAX_VALUE, () -> {});
+        site.run("volume detach vm --force");
+        Await.until("the fence", VolumeRig.LIMIT, () -> !site.volumes.info(vm).fenced().isEmpty());
+      }
+      try (VolumeConnection again = host.connect(vm, false, guest)) {
+        AshlarException refusal =
+            assertThrows(AshlarException.class, () -> VolumeClusterFixture.write(again, 2));
+        assertTrue(refusal.getMessage().contains("fenced"), refusal.getMessage());
+      }
+    }
+  }
+
+  @Test
+  void mappingFromBeforeTheUpgradeKeepsOthersOutBeforeItWrites() throws IOException {
+    VolumeRef vm = VolumeRef.parse("vm");
+    try (VolumeSite site = VolumeSite.atLevel7(dir.resolve("cluster"), false)) {
+      String process = "ashlar nbd at /run/ashlar-1f/private/nbd (pid 1)";
+      VolumeHost mapping =
+          new VolumeHost(
+              new VolumeService(site.catalog.fs, RealWorld.INSTANCE, process, VolumeRig.LIMIT),
+              32 << 20,
+              false);
+      try (VolumeConnection mapped = mapping.connect(vm, false, new Client("", "local"))) {
+        site.upgrade();
+        var _ = site.convert(Integer.MAX_VALUE, () -> {});
+        long log = site.volumes.identity(vm);
+        var claim =
+            new AttachmentCommand.LeaseVolume(
+                site.catalog.subjectOf(log),
+                log,
+                0,
+                AttachmentCommand.Purpose.WRITE,
+                "other",
+                0,
+                0);
+        AshlarException refusal =
+            assertThrows(
+                AshlarException.class, () -> site.catalog.submit(claim, MasterReply.Opened.class));
+        assertEquals(ErrorReason.VOLUME_IN_USE, refusal.reason());
+        VolumeClusterFixture.write(mapped, 1);
+      }
     }
   }
 }

@@ -4,7 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.volume.catalog.VolumeRef;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -89,6 +91,10 @@ final class VolumeDirectoryCopyTest {
       second.verify(states);
 
       first.run("volume hold vm@waiting test");
+      long log = first.volumes.identity(VolumeRef.parse("blank"));
+      first.catalog.run(
+          new AttachmentCommand.AbandonAttachment(
+              first.catalog.subjectOf(log), log, 0, List.of("10.0.0.7")));
       second.run(replicate(path + " --force", first));
       assertTrue(first.catalog.rows().directory().suspended());
       first.verify(states);
@@ -96,6 +102,7 @@ final class VolumeDirectoryCopyTest {
       var _ = first.convert(1, () -> {});
       assertEquals(second.rows(), first.rows());
       assertTrue(first.refused("volume rm vm@waiting").contains("held"));
+      first.run("volume unfence blank 10.0.0.7");
       change(first, "vm", "back");
       first.settle();
       first.verify(states);

@@ -52,8 +52,15 @@ public final class Conversion {
   /** For strays that stay, such as the links that a gateway of 0.7.0 still reads. */
   private static final Duration RECHECK = Duration.ofSeconds(30);
 
+  /** After that many, the cause is taken to be lasting. */
+  private static final int MAX_RACES = 5;
+
   private final Catalog catalog;
   private final Map<String, Exception> failures = new TreeMap<>();
+
+  /** By subject, how often a command seems to have come between. */
+  private final Map<String, Integer> races = new HashMap<>();
+
   private long seenStrays;
   private long seenVersion;
   private @Nullable Deadline recheck;
@@ -77,6 +84,7 @@ public final class Conversion {
     }
     if (directory.strays() == 0 && stores.stream().noneMatch(Conversion::isIncomplete)) {
       failures.clear();
+      races.clear();
       seenStrays = 0;
       return false;
     }
@@ -322,7 +330,8 @@ public final class Conversion {
         step.run();
       } catch (AshlarException e) {
         waiting.addAll(affected);
-        if (e.reason() == ErrorReason.TARGET_CHANGED || e.code() == ErrorCode.NOT_FOUND) {
+        if ((e.reason() == ErrorReason.TARGET_CHANGED || e.code() == ErrorCode.NOT_FOUND)
+            && races.merge(subject, 1, Integer::sum) <= MAX_RACES) {
           changed = true; // a command has come between
         } else {
           failures.put("the conversion of " + subject, e);

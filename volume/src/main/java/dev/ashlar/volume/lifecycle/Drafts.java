@@ -23,6 +23,7 @@ import dev.ashlar.volume.catalog.VolumeRef;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.lease.Draft;
 import dev.ashlar.volume.lease.RowDraft;
+import dev.ashlar.volume.log.LogBase;
 import dev.ashlar.volume.previous.FileDraft;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -64,11 +65,12 @@ public record Drafts(Leases leases, String manager) {
    */
   public Draft blank(VolumeCommand.Spec spec, boolean receives) throws AshlarException {
     return catalog().hasRows()
-        ? create(spec, null, receives)
+        ? create(spec, null, receives, null)
         : FileDraft.create(leases.holder(), spec, 0, receives);
   }
 
-  private RowDraft create(VolumeCommand.Spec spec, @Nullable Attr source, boolean receives)
+  private RowDraft create(
+      VolumeCommand.Spec spec, @Nullable Attr source, boolean receives, @Nullable LogBase only)
       throws AshlarException {
     return new RowDraft(
         leases.holder(),
@@ -77,7 +79,8 @@ public record Drafts(Leases leases, String manager) {
                 new VolumeCommand.CreateDraft(
                     spec,
                     source == null ? null : new ExtentRequest.Pin(source.inode(), source.version()),
-                    receives ? VolumeRow.Transfer.NONE : null)));
+                    receives ? VolumeRow.Transfer.NONE : null,
+                    only == null ? null : only.toRow())));
   }
 
   /**
@@ -88,6 +91,17 @@ public record Drafts(Leases leases, String manager) {
    */
   public Draft copy(VolumeRef source, long log, VolumeCommand.Spec spec, boolean receives)
       throws AshlarException {
+    return copy(source, log, spec, receives, null);
+  }
+
+  /** Copies a volume that is to return to an earlier state, and so must take no later base. */
+  Draft copyOver(VolumeRef volume, long log, LogBase base) throws AshlarException {
+    return copy(volume, log, spec(volume, ""), false, base);
+  }
+
+  private Draft copy(
+      VolumeRef source, long log, VolumeCommand.Spec spec, boolean receives, @Nullable LogBase only)
+      throws AshlarException {
     // The job may absorb the source meanwhile.
     return Retry.times(
         ATTEMPTS,
@@ -95,12 +109,17 @@ public record Drafts(Leases leases, String manager) {
         () -> {
           Attr file = catalog().requireSame(source, log);
           return catalog().hasRows()
-              ? copyWithRow(source, file, spec, receives)
+              ? copyWithRow(source, file, spec, receives, only)
               : copyFile(source, file, spec, receives);
         });
   }
 
-  private Draft copyWithRow(VolumeRef source, Attr file, VolumeCommand.Spec spec, boolean receives)
+  private Draft copyWithRow(
+      VolumeRef source,
+      Attr file,
+      VolumeCommand.Spec spec,
+      boolean receives,
+      @Nullable LogBase only)
       throws AshlarException {
     boolean frozen = SnapshotIds.isFrozen(file.inode());
     if (!frozen) {
@@ -118,7 +137,8 @@ public record Drafts(Leases leases, String manager) {
                     spec.gid())
                 : spec,
             frozen ? null : file,
-            receives);
+            receives,
+            only);
     try {
       if (frozen) {
         new FrozenVolume(catalog(), source, file).copyTo(draft);

@@ -43,8 +43,7 @@ record Salvager(Catalog catalog, Drafts drafts) {
               || Salvage.inspect(damaged, suspect, lostInBase, config).lost().isEmpty())) {
         return Optional.empty();
       }
-      try (Drafts.Scope scope =
-              new Drafts.Scope(drafts.copy(name, inode, drafts.spec(name, ""), false));
+      try (Drafts.Scope scope = new Drafts.Scope(drafts.copyOver(name, inode, damaged.base()));
           LeasedLog copy = drafts.leases().acquire(name, scope.draft())) {
         Salvage.Report report =
             Salvage.repair(source, copy, suspect, lostInBase, config, keepLaterWrites);

@@ -10,7 +10,6 @@ import dev.ashlar.volume.catalog.VolumeInfo;
 import dev.ashlar.volume.lease.GatewayEndpoint;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.regex.Pattern;
 
 /**
  * The connected clients of a log without a row.
@@ -26,17 +25,10 @@ public record ClientRegistry(AshlarFileSystem fs, long inode) {
   static final long READ_ONLY = 1L << 61;
   static final long WRITABLE = VolumeFiles.CLIENT_LOCKS_START;
 
-  private static final Pattern MAPPING_SOCKET =
-      Pattern.compile("/ashlar-\\p{XDigit}+/private/nbd ");
   private static final int MAX_GATEWAYS = 1024;
 
   static String attribute(long lock) {
     return "clients." + Long.toHexString(lock);
-  }
-
-  /** Whether the description of a gateway is that of a mapping. */
-  static boolean isMapping(String gateway) {
-    return MAPPING_SOCKET.matcher(gateway).find();
   }
 
   public List<VolumeInfo.Client> clients() throws AshlarException {

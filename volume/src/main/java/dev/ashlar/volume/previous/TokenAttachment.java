@@ -10,6 +10,8 @@ import dev.ashlar.protocol.internal.concurrent.Deadline;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.protocol.message.AttachmentRow;
+import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.protocol.message.VolumeUse;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
@@ -19,6 +21,7 @@ import dev.ashlar.volume.lease.Lease;
 import dev.ashlar.volume.lease.LeaseSource;
 import dev.ashlar.volume.migration.OldAttributes;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -49,6 +52,9 @@ public final class TokenAttachment implements Attachment {
   private final ReentrantLock publishing = new ReentrantLock();
   private final Runnable onDetach;
   private volatile @Nullable AshlarException refusal;
+
+  private volatile List<String> clients = List.of();
+  private volatile boolean written;
 
   /** When earlier movable mappings have seen the claim. */
   private volatile @Nullable Deadline claimSeen;
@@ -101,6 +107,12 @@ public final class TokenAttachment implements Attachment {
   public void publish(List<AttachmentRow.Connection> connections) throws AshlarException {
     publishing.lock();
     try {
+      clients =
+          connections.stream()
+              .map(AttachmentRow.Connection::client)
+              .filter(client -> !client.isEmpty())
+              .distinct()
+              .toList();
       boolean named = lockedByte >= ClientRegistry.READ_ONLY;
       if (!closed && !posix.locks().holds(owner)) {
         published = "";
@@ -164,6 +176,7 @@ public final class TokenAttachment implements Attachment {
       if (terms.mode() == AttachmentRow.Mode.SHARED) {
         log.remove(LogAttributes.WANTED);
       }
+      written = true;
       return lease;
     } catch (AshlarException e) {
       if (lease != null) {
@@ -192,9 +205,12 @@ public final class TokenAttachment implements Attachment {
       onDetach.run();
       return Standing.endedBy("it was detached by force");
     }
-    if (leases.wasDisplaced()
-        || (claim != null && claim.isSuperseded())
-        || catalog.row(log.inode()).filter(row -> !row.use().previousRelease()).isPresent()) {
+    VolumeReply.Volume retired =
+        catalog.row(log.inode()).filter(row -> !row.use().previousRelease()).orElse(null);
+    if (retired != null) {
+      fenceClients(retired);
+    }
+    if (retired != null || leases.wasDisplaced() || (claim != null && claim.isSuperseded())) {
       return Standing.endedBy("another process has taken it over");
     }
     boolean wanted =
@@ -206,6 +222,21 @@ public final class TokenAttachment implements Attachment {
         0,
         new OldAttributes(catalog.fs, log.inode()).settings().requestedBytes(),
         OptionalLong.empty());
+  }
+
+  /** The masters do not know the clients of this attachment, so they have not fenced them. */
+  private void fenceClients(VolumeReply.Volume volume) throws AshlarException {
+    VolumeUse.Writer writer = volume.use().writer();
+    List<String> own = clients;
+    boolean displaced =
+        writer.attachment() == 0 || (written && terms.mode() != AttachmentRow.Mode.SHARED);
+    if (terms.writes()
+        && displaced
+        && !own.isEmpty()
+        && Collections.disjoint(own, writer.clients())) {
+      catalog.run(new AttachmentCommand.AbandonAttachment(volume.row().id(), log.inode(), 0, own));
+    }
+    clients = List.of();
   }
 
   @Override

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.internal.volume.VolumeRefusals;
 import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.volume.catalog.Catalog;
@@ -109,7 +110,7 @@ public final class TokenLeases implements LeaseSource {
   static AshlarException inUse(VolumeRef name, String user) {
     return new AshlarException(
         ErrorCode.LEASE_LOST,
-        VolumeRefusals.inUse(name.toString(), user, ClientRegistry.isMapping(user)),
+        VolumeRefusals.inUse(name.toString(), user, VolumeFiles.isMappingGateway(user)),
         ErrorReason.VOLUME_IN_USE,
         "");
   }

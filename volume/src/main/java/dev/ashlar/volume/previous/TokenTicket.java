@@ -3,6 +3,7 @@ package dev.ashlar.volume.previous;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.AttachmentRow;
 import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeInfo;
@@ -84,7 +85,7 @@ public record TokenTicket(AttachmentRow.Terms terms, String identity, long claim
                 clients.stream()
                     .filter(client -> !client.readOnly())
                     .map(VolumeInfo.Client::gateway)
-                    .filter(ClientRegistry::isMapping))
+                    .filter(VolumeFiles::isMappingGateway))
             .filter(gateway -> !gateway.contains(ownGateway) && !sharers.contains(gateway))
             .findFirst();
     if (other.isPresent()) {

@@ -16,7 +16,8 @@ import java.util.stream.Collectors;
 
 /**
  * Works out which blocks of other volumes' lanes a volume of a store may read: those that its own
- * epochs see. Only the volumes with limited credentials need that. For one thread.
+ * epochs see. Only the volumes with limited credentials need that. The grants of a freed segment
+ * stay, because a reader may have pinned an earlier version of its lane. For one thread.
  */
 public final class Grants {
   /**
@@ -133,17 +134,5 @@ public final class Grants {
     filling
         .values()
         .forEach(segments -> segments.keySet().removeIf(start -> !open.contains(start.packed())));
-  }
-
-  /** Deletes the grants of segments that are about to be freed. */
-  void drop(List<Segments.Segment> dead) throws AshlarException {
-    for (Grantee grantee : grantees) {
-      Map<LanePosition, BitSet> none = new LinkedHashMap<>();
-      dead.stream()
-          .map(segment -> new LanePosition(segment.start))
-          .filter(start -> grantee.lanes.contains(start.lane()))
-          .forEach(start -> none.put(start, new BitSet()));
-      files.putGrants(grantee.volume, none);
-    }
   }
 }

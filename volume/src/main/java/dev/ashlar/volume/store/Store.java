@@ -222,7 +222,7 @@ public final class Store {
   }
 
   private void punch(List<Segments.Segment> dead) throws AshlarException {
-    grants.drop(dead);
+
     Set<Integer> lanes = files.lanes();
     for (Segments.Segment segment : dead) {
       if (lanes.contains(LanePosition.laneOf(segment.start))) {

@@ -45,6 +45,8 @@ final class MemoryFamily implements StoreFiles {
   /** Whether every change of the epochs is followed by a sweep, as in a small store. */
   boolean alwaysRecounts = true;
 
+  private final int pageRows;
+
   private final PageCache cache = new PageCache(() -> 1 << 20);
   private StoreRoot root = new StoreRoot();
   private long rootEnd;

@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.codec.OptionalTail;
 import dev.ashlar.protocol.codec.Tag;
 import org.jspecify.annotations.Nullable;
 
@@ -46,12 +47,22 @@ public sealed interface VolumeCommand extends Command.Extension {
    *
    * @param source a log whose bases the draft gets; null for none
    * @param transfer if not null, the draft replaces the earlier transfer to that name
+   * @param only if not null, the one of these bases that the draft gets. The other may have later
+   *     writes
    */
   @Tag(8702)
   @Needs(Privilege.WRITE_FILES)
   record CreateDraft(
-      Spec spec, ExtentRequest.@Nullable Pin source, VolumeRow.@Nullable Transfer transfer)
-      implements VolumeCommand {}
+      Spec spec,
+      ExtentRequest.@Nullable Pin source,
+      VolumeRow.@Nullable Transfer transfer,
+      @OptionalTail LogState.@Nullable Base only)
+      implements VolumeCommand {
+    public CreateDraft(
+        Spec spec, ExtentRequest.@Nullable Pin source, VolumeRow.@Nullable Transfer transfer) {
+      this(spec, source, transfer, null);
+    }
+  }
 
   /** Records how far a transfer has come. */
   @Tag(8703)

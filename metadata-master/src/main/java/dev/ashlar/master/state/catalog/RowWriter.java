@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.internal.errors.Invariant;
+import dev.ashlar.protocol.message.AttachmentRow;
 import dev.ashlar.protocol.message.LogState;
 import dev.ashlar.protocol.message.PosixReply.ChangeKind;
 import dev.ashlar.protocol.message.StoreFileRow;
@@ -16,7 +17,9 @@ import dev.ashlar.protocol.message.VolumeLabel;
 import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.protocol.message.VolumeSnapshotRow;
 import dev.ashlar.protocol.message.VolumeUse;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 
 /**
  * Stores the rows of volumes, snapshots and stores, together with their indexes and labels. The
@@ -161,8 +164,34 @@ public record RowWriter(Changes c) {
    */
   public void dropSuspended() {
     if (volumes().head().suspended()
+        && c.forEachKey(Table.VOLUMES.key(), this::dropCarryingFences)
         && TABLES.stream().allMatch(table -> c.forEachKey(table.key(), c::delete))) {
       c.delete(Table.VOLUME_HEAD.key());
+    }
+  }
+
+  /** The content is replaced as by a rollback, so a writer that has not left is fenced too. */
+  private void dropCarryingFences(byte[] key) {
+    VolumeRow volume = Objects.requireNonNull(c.get(VolumeRow.class, key));
+    List<AttachmentRow.Fence> fences = new ArrayList<>(new AttachmentTable(c).fences(volume.id()));
+    for (String client : volumes().use(volume.id()).writer().clients()) {
+      if (fences.stream().noneMatch(fence -> fence.client().equals(client))) {
+        fences.add(new AttachmentRow.Fence(client, c.nowNs() / 1_000_000));
+      }
+    }
+    if (volume.state() == VolumeRow.State.LIVE && !fences.isEmpty()) {
+      c.put(Table.CARRIED_FENCES.key(volume.name()), new AttachmentTable.Fences(fences));
+    }
+    c.delete(key);
+  }
+
+  /** Gives a volume that has got a row again the fences that it had before a transfer. */
+  public void restoreFences(VolumeRow volume) {
+    byte[] key = Table.CARRIED_FENCES.key(volume.name());
+    byte[] fences = c.bytes(key);
+    if (fences != null && volume.state() == VolumeRow.State.LIVE) {
+      c.put(Table.VOLUME_FENCES.key(volume.id()), fences);
+      c.delete(key);
     }
   }
 

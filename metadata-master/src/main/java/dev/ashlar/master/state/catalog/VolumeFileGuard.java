@@ -52,15 +52,19 @@ public record VolumeFileGuard(Changes c) {
       }
       requireOrdinary(inode);
     } else if (name.startsWith(VolumeFiles.ATTRIBUTE_PREFIX)) {
-      requireWritable(inode);
+      requireOldAttribute(inode);
     }
   }
 
-  /**
-   * Refuses a lease, or an attribute of 0.7.0, unless a gateway of that release may serve the
-   * volume.
-   */
   public void requireWritable(long inode) {
+    if (volumes().snapshot(inode) != null) {
+      requireOrdinary(inode);
+    } else {
+      requireOldAttribute(inode);
+    }
+  }
+
+  private void requireOldAttribute(long inode) {
     VolumeRow volume = volumes().ofFile(inode);
     if (volume == null || !volumes().use(volume.id()).previousRelease()) {
       requireOrdinary(inode);

@@ -23,6 +23,7 @@ import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeLabel;
 import dev.ashlar.protocol.message.VolumeRow;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -41,12 +42,6 @@ public record PreviousGateways(Changes c, DirectoryEntries names) {
     return new VolumeTable(c).use(volume.id()).previousRelease();
   }
 
-  /**
-   * The host of a gateway that keeps another process from writing.
-   *
-   * @param alone whether a client counts that has not written yet
-   * @param movable whether that process may displace a movable mapping
-   */
   public Optional<String> obstacle(VolumeRow volume, boolean alone, boolean movable) {
     byte[] token = c.bytes(Inodes.xattrKey(volume.log(), VolumeFiles.WRITER_ATTRIBUTE));
     if (!applies(volume)
@@ -61,13 +56,34 @@ public record PreviousGateways(Changes c, DirectoryEntries names) {
         && !VolumeFiles.isCleaner(token)) {
       return Optional.of(new AttachmentTable(c).hostOf(lease.epoch()));
     }
-    PosixCommand.LockRange clients =
-        new PosixCommand.LockRange(VolumeFiles.CLIENT_LOCKS_START, Long.MAX_VALUE, true);
+    return alone
+        ? lockHolder(volume, VolumeFiles.CLIENT_LOCKS_START, Long.MAX_VALUE)
+        : mapping(volume, movable);
+  }
+
+  /** The host of a mapping that may write, although it has not done so yet. */
+  private Optional<String> mapping(VolumeRow volume, boolean movable) {
+    String prefix = VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX;
+    for (byte[] key : c.keys(Inodes.xattrKey(volume.log(), prefix), Changes.ENTRY_BUDGET)) {
+      String digits = Keys.name(key, 1).substring(prefix.length());
+      String entry = new String(Objects.requireNonNull(c.bytes(key)), UTF_8);
+      if (digits.matches("[4-6]\\p{XDigit}{15}") // from CLIENT_LOCKS_START on
+          && VolumeFiles.isMappingGateway(entry)
+          && !(movable && entry.contains(" (movable)"))) {
+        long locked = Long.parseLong(digits, 16);
+        Optional<String> host = lockHolder(volume, locked, locked + 1);
+        if (host.isPresent()) {
+          return host;
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
+  private Optional<String> lockHolder(VolumeRow volume, long start, long end) {
+    List<PosixCommand.LockRange> range = List.of(new PosixCommand.LockRange(start, end, true));
     return Optional.ofNullable(
-            alone
-                ? LockTable.conflict(
-                    c, 0, new PosixCommand.LockKey(volume.log(), false, 0), List.of(clients))
-                : null)
+            LockTable.conflict(c, 0, new PosixCommand.LockKey(volume.log(), false, 0), range))
         .map(PosixReply.Blocked::host);
   }
 

@@ -274,6 +274,8 @@ public final class Keys {
     ATTACHMENTS(233),
     /** (volume), to its fenced clients. */
     VOLUME_FENCES(234),
+    /** (name) of a volume whose row a transfer has made void, to the fences of its next row. */
+    CARRIED_FENCES(239),
     /** (inode) of deleted files that still have chunks. */
     ORPHANS(25);
 

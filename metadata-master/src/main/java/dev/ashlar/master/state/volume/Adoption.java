@@ -169,6 +169,7 @@ record Adoption(Changes c, DirectoryEntries names) {
         rows.put(file.ownedBy(volume.id(), ""));
       }
     }
+    rows.restoreFences(volume);
     rows.put(volume, VolumeUse.NONE.withPreviousRelease(true));
     if (!served) {
       previous.retire(volume);
@@ -188,7 +189,7 @@ record Adoption(Changes c, DirectoryEntries names) {
               found.content(),
               found.settings(),
               originOf(found),
-              found.removal(),
+              found.state() == VolumeRow.State.REMOVED ? found.removal() : null,
               null);
     } while (c.entry(
             volumes().directory(),

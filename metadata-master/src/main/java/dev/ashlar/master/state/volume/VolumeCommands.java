@@ -122,6 +122,18 @@ public final class VolumeCommands {
         throw Refusal.versionGone(source.inode(), source.version());
       }
       content = file.size() == 0 ? content.emptied() : content;
+      if (m.only() != null && content.announced() != null && !content.baseUnknown()) {
+        LogState.Base base = m.only().equals(content.announced()) ? m.only() : content.base();
+        content =
+            new LogState(
+                base,
+                null,
+                false,
+                content.volumeBytes(),
+                0,
+                content.sharedBytes(),
+                content.lanes());
+      }
     }
     if (m.transfer() != null) {
       Command.Unlink earlier =

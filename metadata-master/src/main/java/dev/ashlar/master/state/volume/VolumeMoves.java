@@ -131,6 +131,11 @@ public record VolumeMoves(Changes c, DirectoryEntries names) {
     for (byte[] key : c.keys(volumes().protectionsOf(volume), 1)) {
       ProtectionGuard.requireRemovable(c, ProtectionRow.Target.of(key));
     }
+    // Its unfinished transfer has its data, and would pass to the next volume of this name.
+    VolumeRow transfer = volumes().ofEntry(volume.name() + "@" + ReceiveMarker.NAME);
+    if (transfer != null) {
+      var _ = discard(transfer);
+    }
     return Schedules.take(c, volumes().directory(), volume.name());
   }
 

@@ -38,7 +38,15 @@ public final class VolumeFiles {
   private static final Pattern STORE_FILE =
       Pattern.compile(Pattern.quote(STORE_PREFIX) + "([0-9a-f]{1,16})-.*");
 
+  private static final Pattern MAPPING_SOCKET =
+      Pattern.compile("/ashlar-\\p{XDigit}+/private/nbd ");
+
   private VolumeFiles() {}
+
+  /** Whether the description of a gateway in an attribute is that of a mapping. */
+  public static boolean isMappingGateway(String gateway) {
+    return MAPPING_SOCKET.matcher(gateway).find();
+  }
 
   /** The name of a volume's log. Those of its snapshots add {@code @} and their names. */
   public static String nameOf(VolumeRow volume) {
