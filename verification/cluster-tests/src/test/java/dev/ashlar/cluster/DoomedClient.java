@@ -5,9 +5,11 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.AttachmentCommand;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.StoreCommand;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcSender;
@@ -65,7 +67,12 @@ final class DoomedClient implements AutoCloseable {
     }
     return switch (submit.command()) {
       case Command.CloseSession _ -> endsSession;
-      case Command.OpenSession _, Command.AcquireLease _, Command.ReleaseLease _ -> !isDead();
+      case Command.OpenSession _,
+          Command.AcquireLease _,
+          StoreCommand.LeaseStoreFile _,
+          AttachmentCommand.LeaseVolume _,
+          Command.ReleaseLease _ ->
+          !isDead();
       default -> remaining.decrementAndGet() > 0;
     };
   }

@@ -3,26 +3,35 @@ package dev.ashlar.cluster;
 import static dev.ashlar.cluster.StoreFixture.BLOCK;
 import static dev.ashlar.cluster.StoreFixture.MEMORY;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.transfer.Replica;
+import dev.ashlar.master.state.bucket.Drafts;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.codec.RecordCodec;
 import dev.ashlar.protocol.internal.errors.Calls;
 import dev.ashlar.protocol.message.LogState;
+import dev.ashlar.protocol.message.StoreCommand;
+import dev.ashlar.protocol.message.StoreRow;
 import dev.ashlar.protocol.message.VolumeLabel;
 import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.protocol.message.VolumeSnapshotRow;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.volume.attachment.AttachedVolume;
+import dev.ashlar.volume.catalog.Catalog;
 import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.conversion.Conversion;
 import dev.ashlar.volume.files.LogHead;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import dev.ashlar.volume.log.LogBase;
@@ -98,6 +107,47 @@ final class RowConversionTest {
   }
 
   @Test
+  void storeWaitsForASnapshotThatTheJobHasNotListed() throws IOException {
+    try (VolumeSite site = VolumeSite.atLevel7(dir, false);
+        InterceptedClient client = new InterceptedClient(ClientConfig.of(site.cluster.address()))) {
+      site.upgrade();
+      client.once(
+          StoreCommand.AdoptVolume.class,
+          (_, forward) -> {
+            assertDoesNotThrow(() -> site.volumes.snapshot(VolumeRef.parse("clone@late")));
+            return forward.get();
+          });
+      Catalog own = new Catalog(client.files(), RealWorld.INSTANCE);
+      Conversion job = new Conversion(own);
+      long late = 0;
+      while (job.round(own.rows().directory(), own.stores())) {
+        late = site.volumes.identity(VolumeRef.parse("clone@late"));
+        long store = LogHead.read(own.access(VolumeRef.parse("clone@late"), late)).base().store();
+        assertEquals(
+            own.row(late).isPresent(), own.store(store).row().state() == StoreRow.State.READY);
+      }
+      assertTrue(own.row(late).isPresent());
+    }
+  }
+
+  @Test
+  void cloneWithADamagedFooterKeepsItsStore() throws IOException {
+    try (VolumeSite site = VolumeSite.atLevel7(dir, false)) {
+      site.run("volume rm clone@c1");
+      site.run("volume rm clone@c2");
+      long log = site.volumes.identity(VolumeRef.parse("clone"));
+      FileHandle file = site.fs.open(log, OpenMode.WRITE);
+      site.fs.write(file, file.size(), ByteBuffer.allocate(BLOCK));
+      site.fs.release(file);
+      site.upgrade();
+
+      var _ = site.convert(Integer.MAX_VALUE, () -> {});
+      LogState content = site.catalog.row(log).orElseThrow().row().content();
+      assertTrue(site.catalog.store(content.base().store()).hasUnknownBase());
+    }
+  }
+
+  @Test
   void labelsThatLimitedCredentialsHaveWrittenGiveNoAccess() throws IOException {
     try (VolumeSite site = VolumeSite.atLevel7(dir, true);
         AshlarFileSystem guest =
@@ -169,6 +219,11 @@ final class RowConversionTest {
       var _ = site.convert(1, requireNoAccess);
 
       assertEquals(2, site.catalog.store(base.store()).members().length);
+
+      // A new transfer still replaces the unfinished one.
+      Drafts drafts =
+          new VolumeService(guest, RealWorld.INSTANCE, "guest", Duration.ofSeconds(30)).drafts();
+      drafts.blank(drafts.spec(VolumeRef.parse("evil"), ""), true).discard();
       site.verify(states);
     }
   }

@@ -99,6 +99,11 @@ final class SiteUpgradeTest {
     early.upgrade();
     roundOfTheRelease();
     round();
+    if (early.equals(first)) { // only an upgraded site keeps a removed volume
+      first.run("volume rm spare");
+      round();
+      first.run("volume undelete spare");
+    }
     first.run(replicate("--switch"));
     assertReadOnly(first);
     change(second);
@@ -107,9 +112,7 @@ final class SiteUpgradeTest {
     round();
 
     late.upgrade();
-    first.run("volume rm spare");
     round();
-    first.run("volume undelete spare");
     second.run("replication promote site");
     change(second);
     first.run(replicate("--back"));

@@ -64,7 +64,7 @@ record OldVolume(
         .collect(Collectors.toCollection(TreeSet::new));
   }
 
-  /** Returns empty for a file that is no log, and has no snapshots. */
+  /** Returns empty for a file that is no log, and has neither snapshots nor a store. */
   Optional<StoreCommand.AdoptVolume> read() throws AshlarException {
     List<VolumeSnapshotRow> snapshots = new ArrayList<>();
     for (MasterReply.Entry entry : strays.snapshotsOf(name)) {
@@ -84,7 +84,7 @@ record OldVolume(
               described.receipt()));
     }
     Optional<LogState> content = log == null ? Optional.empty() : stateOf(log, true);
-    if (content.isEmpty() && snapshots.isEmpty()) {
+    if (content.isEmpty() && snapshots.isEmpty() && linked().isEmpty()) {
       return Optional.empty();
     }
     OldAttributes old = log == null ? null : new OldAttributes(catalog.fs, log.inode());

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.volume;
 
 import dev.ashlar.master.state.attribute.Attributes;
+import dev.ashlar.master.state.bucket.ObjectLocks;
 import dev.ashlar.master.state.catalog.RowWriter;
 import dev.ashlar.master.state.catalog.StoreTable;
 import dev.ashlar.master.state.catalog.VolumeTable;
@@ -9,14 +10,16 @@ import dev.ashlar.master.state.content.WriteAdmission;
 import dev.ashlar.master.state.file.DirectoryEntries;
 import dev.ashlar.master.state.file.LeaseTable;
 import dev.ashlar.master.state.lease.Journals;
-import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.previous.PreviousGateways;
+import dev.ashlar.master.state.protection.ProtectionGuard;
 import dev.ashlar.master.state.protection.ReplicaGuard;
 import dev.ashlar.master.state.snapshot.Schedules;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -27,6 +30,7 @@ import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.LogState;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.VolumeCommand;
@@ -139,8 +143,13 @@ public final class VolumeCommands {
       Command.Unlink earlier =
           new Command.Unlink(volumes.directory(), m.spec().name() + "@" + ReceiveMarker.NAME);
       if (!moves.tryUnlink(earlier)
-          && Inodes.entryIfValid(c, earlier.parent(), earlier.name()) != null) {
-        var _ = new Namespace(c, names).unlink(earlier);
+          && Inodes.entryIfValid(c, earlier.parent(), earlier.name()) instanceof EntryRow stray
+          && stray.type() == FileType.FILE
+          && volumes.file(stray.inode()) == null) { // from before the conversion
+        ProtectionGuard.requireRemovable(
+            c, new ProtectionRow.Target(earlier.parent(), earlier.name()));
+        ObjectLocks.requireUnlocked(c, stray.inode());
+        names.remove(earlier.parent(), earlier.name(), stray);
       }
     }
     return add(
