@@ -308,7 +308,10 @@ class WritersTest {
     refused(VOLUME_IN_USE, connect("a").tryWrite());
     for (Mode mode : List.of(Mode.EXCLUSIVE, Mode.MOVABLE, Mode.SHARED)) {
       String refusal = refused(VOLUME_IN_USE, new Gateway("").tryAttach(mode, 0));
-      assertTrue(refusal.matches(".*Unmount it .* volume unmap v.* detach --force .*"), refusal);
+      assertTrue(
+          refusal.matches(
+              ".*by a mapping on test. Unmount it .* volume unmap v.* detach --force .*"),
+          refusal);
     }
     detachByForce();
     connect("a").write();

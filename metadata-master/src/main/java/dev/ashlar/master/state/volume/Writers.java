@@ -132,7 +132,7 @@ final class Writers {
   Refusal inUse(AttachmentRow by) {
     String host = attachments.hostOf(by.gateway().clientLease());
     return inUse(
-        by.gateway().process()
+        (by.terms().mapping() ? "a mapping" : by.gateway().process())
             + (host.isEmpty() ? "" : " on " + host)
             + by.clients().stream().findFirst().map(" for the client "::concat).orElse(""),
         by.terms().mapping());
