@@ -203,13 +203,21 @@ final class MappingMonitor implements AutoCloseable {
   }
 
   /**
-   * Counts the recalls. It is empty once the log has been removed or replaced, which counts as one
-   * too.
+   * Counts the recalls. It is empty once the log has been removed, renamed or replaced, which
+   * counts as one too.
    */
   private OptionalLong latestRecall() throws AshlarException {
-    return Calls.attempt(() -> fs.listxattrs(mapping.ticket().log()), ErrorCode.NOT_FOUND)
+    return Calls.orElse(this::hasItsLog, false, ErrorCode.NOT_FOUND)
         ? OptionalLong.of(connection.recalls())
         : OptionalLong.empty();
+  }
+
+  /** Only the reader of a live volume lets its log get another name. */
+  private boolean hasItsLog() throws AshlarException {
+    long log = mapping.ticket().log();
+    return mapping.readOnly() && !name.isSnapshot()
+        ? volumes.identity(name) == log
+        : Calls.attempt(() -> fs.listxattrs(log), ErrorCode.NOT_FOUND);
   }
 
   /** The device goes first, so the volume is released only when nothing can reach it any more. */
