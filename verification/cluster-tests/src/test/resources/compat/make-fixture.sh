@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Writes a cluster directory with one version of Ashlar, kills the cluster and zips the directory.
 # Add a fixture for each feature level; never regenerate that of a released version.
-# Usage, after compiling the tests: make-fixture.sh ASHLAR-COMMAND JAR-DIRECTORY FEATURE-LEVEL|4-mount|4-snapshots|4-s3|5-s3|6-volumes|6-masters
+# Usage, after compiling the tests: make-fixture.sh ASHLAR-COMMAND JAR-DIRECTORY FEATURE-LEVEL|4-mount|4-snapshots|4-s3|5-s3|6-volumes|6-masters|8-volumes
 # For 4-s3 and 5-s3, the directory must also have the jars of the AWS SDK.
 set -euo pipefail
 ashlar=$1 jars=$2 level=$3 port=${PORT:-7420}
@@ -37,6 +37,14 @@ elif [ "$level" = 6-volumes ]; then
   run FixtureVolumes family
   run FixtureVolumes large
   "$ashlar" replicate --volume vm --as copy --to "127.0.0.1:$port" --cluster "127.0.0.1:$port"
+elif [ "$level" = 8-volumes ]; then
+  run FixtureVolumes family
+  run FixtureRows
+  # Only limited credentials get grants. They stay out of the zip.
+  "$ashlar" down --dir "$dir"
+  up --secure
+  "$ashlar" security issue "$dir/ca" --role client --name guest --volume clone --out "$dir/guest"
+  "$ashlar" volume export clone "$dir/clone.img" --cluster "127.0.0.1:$port" --credentials "$dir/guest"
 elif [ "$level" = 6-masters ]; then
   run FixtureFiles write 6
   "$ashlar" metadata backup "$dir/backup" --cluster "127.0.0.1:$port"

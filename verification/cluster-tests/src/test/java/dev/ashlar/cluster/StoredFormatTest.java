@@ -117,6 +117,17 @@ final class StoredFormatTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void opensTheRowsOfVolumes(boolean rebooted) throws Exception {
+    StoredCluster.unpack("level-8-volumes", dir, rebooted);
+    InProcessCluster cluster = storedCluster();
+    cluster.secure();
+    try (VolumeSite site = new VolumeSite(cluster)) {
+      FixtureRows.verify(site);
+    }
+  }
+
   /** Omits the busy workload, which would add data to the fixture. */
   private InProcessCluster storedCluster() throws IOException {
     return new InProcessCluster(dir, 1, 3).empty();

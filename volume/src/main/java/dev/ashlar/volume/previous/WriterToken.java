@@ -29,10 +29,6 @@ public record WriterToken(WriterId id, String detail, String process) {
         new WriterId(WriterId.Kind.DETACHED, "", random), "", "a writer that is being detached");
   }
 
-  public boolean isDetached() {
-    return lastWriter().kind() == WriterId.Kind.DETACHED;
-  }
-
   public boolean isCleaner() {
     return process.equals(CLEANER);
   }
