@@ -485,7 +485,11 @@ class ReplicationJobTest {
       for (MasterReply.Entry entry : first.fs.stream(root).toList()) {
         first.run("rm -r " + files.name + "/" + entry.name());
       }
-      first.fs.unlink(first.fs.resolve("/.volumes").attr().inode(), disk.name);
+      long volumes = first.fs.resolve("/.volumes").attr().inode();
+      assertThrows(AshlarException.class, () -> first.fs.unlink(volumes, disk.name));
+      assertThrows(
+          AshlarException.class,
+          () -> first.volumes.removeWithSnapshots(VolumeRef.parse(disk.name)));
 
       first.run("snapshot restore " + files.name + "@good");
       first.run("volume rollback " + disk.name + "@good");

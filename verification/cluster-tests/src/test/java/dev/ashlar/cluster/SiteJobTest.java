@@ -123,13 +123,11 @@ class SiteJobTest extends SiteJobs {
     first.run("volume rm " + other);
     replicate("");
     backdateDeparture(Duration.ofDays(30));
-    VolumeRef copy = VolumeRef.parse(other);
-    second.volumes.removeCopy(copy); // as far as a job gets before it gives up the role
-    assertFalse(second.volumes.names(other).contains(copy));
-    VolumeRef round = second.volumes.names(other + "@").getLast();
-    for (String holder : second.volumes.protections().get(round).holders()) {
-      assertTrue(second.volumes.release(round, holder));
-    }
+    second.volumes.removeCopy(VolumeRef.parse(other)); // the job dies before it updates its record
+    assertEquals(List.of(), second.volumes.names(other));
+    assertTrue(
+        second.fs.snapshots().replicas(0, "").stream()
+            .noneMatch(state -> state.volume().equals(other)));
     replicate("");
     assertEquals(List.of(), second.volumes.names(other));
   }
