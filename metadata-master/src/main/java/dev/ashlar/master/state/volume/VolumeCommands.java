@@ -142,8 +142,11 @@ public final class VolumeCommands {
     if (m.transfer() != null) {
       Command.Unlink earlier =
           new Command.Unlink(volumes.directory(), m.spec().name() + "@" + ReceiveMarker.NAME);
-      if (!moves.tryUnlink(earlier)
-          && Inodes.entryIfValid(c, earlier.parent(), earlier.name()) instanceof EntryRow stray
+      EntryRow stray =
+          moves.tryUnlink(earlier)
+              ? null
+              : Inodes.entryIfValid(c, earlier.parent(), earlier.name());
+      if (stray != null
           && stray.type() == FileType.FILE
           && volumes.file(stray.inode()) == null) { // from before the conversion
         ProtectionGuard.requireRemovable(
