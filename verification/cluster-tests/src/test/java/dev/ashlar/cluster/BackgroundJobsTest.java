@@ -255,7 +255,11 @@ class BackgroundJobsTest {
     long old = put(fs, "/.volumes/sound@" + OLD).inode();
     fs.setxattr(old, "system.volume.guid", new byte[] {'x'}, false, false);
     fs.mkdir(directory, ".unfinished-directory", 0755);
-    put(fs, "/.volumes/garbage");
+    VolumeRef garbage = new VolumeRef("garbage", "");
+    volumes.create(garbage, 1 << 20, "");
+    try (FileHandle log = StoreFixture.leaseLog(fs, garbage)) {
+      fs.append(log, ByteBuffer.allocate(StoreFixture.BLOCK));
+    }
     put(fs, "/secret");
     fs.symlink(directory, "alias", "/secret");
     schedule("/.volumes", "alias", 1_000);
@@ -275,7 +279,7 @@ class BackgroundJobsTest {
           List.of("sound"),
           volumes.names().stream().filter(VolumeRef::isSnapshot).map(VolumeRef::volume).toList());
 
-      fs.unlink(directory, "garbage");
+      volumes.remove(garbage);
       fs.unlink(directory, "alias");
       volumes.create(new VolumeRef("alias", ""), 1 << 20, "");
       InProcessCluster.await(
