@@ -219,7 +219,7 @@ public record DirectoryReplica(
     if (!(source instanceof DirectoryReplica from)) {
       return;
     }
-    new LabelCheck(fs, path).requireReadable(from.fs, world, from.get(snapshot).root());
+    new LabelCheck(fs, path).requireReadable(from.fs, from.get(snapshot).root());
     boolean compare = base == null && force && hasContent();
     check(
         base == null ? null : base.guid(),

@@ -9,12 +9,10 @@ import dev.ashlar.client.tree.Subtrees;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.VolumeLabel;
-import dev.ashlar.volume.files.VolumeDirectory;
 import java.io.IOException;
 import java.util.List;
 
@@ -25,6 +23,8 @@ import java.util.List;
  * @param path the directory that receives a transfer
  */
 public record LabelCheck(AshlarFileSystem copy, String path) {
+  private static final int PAGE_ENTRIES = 200;
+
   private boolean applies() throws AshlarException {
     return List.of("/", VolumeFiles.DIRECTORY).contains(Paths.normalize(path))
         && PreviousRelease.lacksVolumeRows(copy);
@@ -35,20 +35,24 @@ public record LabelCheck(AshlarFileSystem copy, String path) {
    *
    * @param tree the top of the snapshot that is to be sent
    */
-  public void requireReadable(AshlarFileSystem source, World world, long tree)
-      throws AshlarException {
+  public void requireReadable(AshlarFileSystem source, long tree) throws AshlarException {
     Attr volumes =
         applies() && !PreviousRelease.lacksVolumeRows(source)
             ? Subtrees.find(
                 source, tree, Paths.normalize(path).equals("/") ? VolumeFiles.DIRECTORY : "/")
             : null;
     if (volumes != null && volumes.isDirectory()) {
-      for (MasterReply.Entry entry :
-          new VolumeDirectory(source, world, volumes.inode()).entries("")) {
-        if (source.listxattrs(entry.attr().inode()).contains(VolumeLabel.ATTRIBUTE)) {
-          throw refusal();
+      MasterReply.Entries page;
+      String after = "";
+      do {
+        page = source.readdir(volumes.inode(), after, PAGE_ENTRIES);
+        for (MasterReply.Entry entry : page.entries()) {
+          if (source.listxattrs(entry.attr().inode()).contains(VolumeLabel.ATTRIBUTE)) {
+            throw refusal();
+          }
+          after = entry.name();
         }
-      }
+      } while (page.more());
     }
   }
 
