@@ -11,6 +11,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.message.StoreCommand;
@@ -25,9 +26,11 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.BeforeEach;
@@ -107,6 +110,31 @@ class StoreRaceTest extends StoreFixture {
     verify("db", cloned);
     volumes.removeWithSnapshots(name("db"));
     verify("db-old@s3", tags);
+  }
+
+  @Test
+  void aVolumeThatGoesAtAnyStepOfARoundIsNoFailureOfTheJob() throws IOException {
+    AtomicInteger remaining = new AtomicInteger();
+    Thread job = Thread.currentThread();
+    slowClient.intercept((request, forward) -> {
+      if (Thread.currentThread().equals(job)
+          && !(request instanceof ChunkRequest)
+          && remaining.decrementAndGet() == 0) {
+        run(() -> volumes.removeWithSnapshots(name("passing")));
+      }
+      return forward.get();
+    });
+    for (int step = 1; remaining.get() <= 0; step += 1 + step / 12) {
+      createFilled("passing", BLOCKS);
+      volumes.snapshot(name("passing@s1"));
+      remaining.set(step);
+      for (int i = 0; i < 4 && remaining.get() > 0; i++) {
+        round();
+        assertEquals(Map.of(), jobFailures(), "step " + step);
+      }
+    }
+    remaining.set(0);
+    volumes.removeWithSnapshots(name("passing"));
   }
 
   /** A recovery of the masters may lack the new base, and still apply that journal. */

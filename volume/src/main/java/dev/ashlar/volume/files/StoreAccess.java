@@ -59,7 +59,10 @@ public record StoreAccess(VolumeDirectory directory, String volume, long log) {
     } catch (AshlarException e) {
       throw e.isMissing(log)
           ? new AshlarException(
-              ErrorCode.VERSION_GONE, "The volume or snapshot was removed or replaced", e)
+              ErrorCode.VERSION_GONE,
+              "The volume or snapshot was removed or replaced",
+              e.reason(),
+              e.argument())
           : e;
     }
   }

@@ -186,7 +186,7 @@ final class StoreMaintenance {
     try {
       head.follow(cluster);
     } catch (AshlarException e) {
-      if (!Failures.isBadLog(e)) {
+      if (!Failures.isBadLog(e) || e.isMissing(head.log.file.inode())) {
         throw e;
       }
       if (e.code() != ErrorCode.DATA_LOST) { // health reports that, with its remedy

@@ -90,6 +90,12 @@ final class VolumeCensus {
       return isSettled() && (endsWithCheckpoint || now - unleasedNs > ABANDONED_NS);
     }
 
+    /** A log that has been removed or replaced since the listing has not failed. */
+    void fail(Exception cause) {
+      failure =
+          cause instanceof AshlarException known && known.isMissing(file.inode()) ? null : cause;
+    }
+
     /** Whether the figures are up to date and the lease was free when they were read. */
     boolean isSettled() {
       return unleased && logSizeAtLastRead == file.size();
@@ -166,7 +172,7 @@ final class VolumeCensus {
         }
       } catch (AshlarException | RuntimeException e) {
         entry.logSizeAtLastRead = READ_FAILED;
-        entry.failure = e;
+        entry.fail(e);
       }
     }
   }

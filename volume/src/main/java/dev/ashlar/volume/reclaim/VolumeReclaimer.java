@@ -301,7 +301,9 @@ public final class VolumeReclaimer {
     } catch (AshlarException | RuntimeException e) {
       LOG.debug("Cleaning volume {} stopped: {}", entry.name, e.getMessage());
       ErrorCode code = e instanceof AshlarException known ? known.code() : ErrorCode.INTERNAL;
-      entry.failure = code == ErrorCode.LEASE_LOST ? null : e; // a gateway cleans it now
+      if (code != ErrorCode.LEASE_LOST) { // or a gateway cleans it now
+        entry.fail(e);
+      }
       // Data that is lost returns with its disks.
       boolean permanent = code == ErrorCode.TOO_LARGE || code == ErrorCode.INTERNAL;
       dueNs.put(inode, world.nanoTime() + (permanent ? VolumeCensus.ABANDONED_NS : RETRY_NS));
