@@ -280,9 +280,21 @@ final class FollowingVolume {
     return current == null ? 0 : current.volume.fixedMemoryBytes();
   }
 
+  /** Never waits, because a query that waits for a disk would make all later ones wait too. */
   void releaseIfIdle() {
-    if (view != null && world.nanoTime() - lastUsedNs > IDLE_NS) {
-      release();
+    if (view == null || world.nanoTime() - lastUsedNs <= IDLE_NS || !refreshLock.tryLock()) {
+      return;
+    }
+    try {
+      if (viewLock.writeLock().tryLock()) {
+        try {
+          release();
+        } finally {
+          viewLock.writeLock().unlock();
+        }
+      }
+    } finally {
+      refreshLock.unlock();
     }
   }
 
