@@ -382,15 +382,6 @@ public final class Volume implements BlockDevice {
     flush();
   }
 
-  /** Durably moves the end of the log past a byte offset, leaving a hole. */
-  public void skipLogTo(long offset) throws AshlarException {
-    state.change(() -> {
-      state.tail.startSegmentFrom(Math.ceilDiv(offset, BLOCK_BYTES));
-      state.checkpoint();
-    });
-    flush();
-  }
-
   /**
    * Declares that snapshots share the log up to a byte offset, so that cleaning skips that part,
    * except for nearly empty segments.

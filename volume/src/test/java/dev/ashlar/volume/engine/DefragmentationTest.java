@@ -166,7 +166,7 @@ final class DefragmentationTest {
     sharedBytes = log.size();
     bufferBytes = 3 * MIB;
     volume.setSharedLogBytes(sharedBytes);
-    volume.skipLogTo(log.size());
+    endSegment();
     fragment(0, SIZE, 80);
     long moved = defragment();
     assertTrue(moved > SIZE / 2 && moved < SIZE * 0.9, "moved " + moved);
@@ -175,9 +175,9 @@ final class DefragmentationTest {
 
   /** Scatters this percentage of the blocks over segments that may be sorted. */
   private void scatter(int percent) throws AshlarException {
-    volume.skipLogTo(log.size());
+    endSegment();
     fragment(0, SIZE, percent);
-    volume.skipLogTo(log.size());
+    endSegment();
     write(0, BLOCK_BYTES);
     volume.flush();
     startLogBytes = log.size();
@@ -232,7 +232,7 @@ final class DefragmentationTest {
     for (int at = 0; at < SIZE; at += MIB) {
       write(at, MIB - 16 * BLOCK_BYTES);
     }
-    volume.skipLogTo(log.size());
+    endSegment();
     volume.checkpoint();
     volume.setSharedLogBytes(log.size());
     assertEquals(0, volume.cleanableBytes(log.size()));
@@ -347,5 +347,15 @@ final class DefragmentationTest {
     }
     assertTrue(scattered >= 64, scattered + " requests before");
     assertTrue(requests(0, MIB) < 5);
+  }
+
+  private void endSegment() throws AshlarException {
+    VolumeState state = volume.state();
+    long end = log.size() / BLOCK_BYTES;
+    state.change(() -> {
+      state.tail.startSegmentFrom(end);
+      state.checkpoint();
+    });
+    volume.flush();
   }
 }
