@@ -168,7 +168,11 @@ class StoreLossTest extends StoreFixture {
     int[] tags = createFilled("v", BLOCKS);
     int[] old = snapshot("v@s", tags);
     volumes.cloneSnapshot(name("v@s"), name("c"));
-    overwrite("c", tags, 5, 10, 2);
+    try (AttachedVolume clone = volumes.attach(name("c"), MEMORY)) {
+      write(clone, tags, 5, 10, 2);
+      write(clone, tags, 20, 100, 2); // too large for a journal, which the checkpoint would share
+      clone.flush();
+    }
     loss().destroy(file("c"), 0);
     loss().destroy(file("c"), file("c").size() - 1);
 
