@@ -5,7 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.volume.catalog.Catalog;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -31,10 +34,14 @@ class BusyClusterTest {
       long volume = fs.resolve("/.volumes/busy").attr().inode();
       assertTrue(fs.leaseHolder(volume).isPresent());
 
+      long before = leaseEpoch(fs, volume);
       cluster.down();
       cluster.up();
-      fs.internal().breakLease(volume);
-      InProcessCluster.await("the volume's writer", () -> fs.leaseHolder(volume).isPresent());
+      InProcessCluster.await("the volume's next writer", () -> leaseEpoch(fs, volume) > before);
     }
+  }
+
+  private static long leaseEpoch(AshlarFileSystem fs, long volume) throws AshlarException {
+    return new Catalog(fs, RealWorld.INSTANCE).row(volume).orElseThrow().use().lease().epoch();
   }
 }
