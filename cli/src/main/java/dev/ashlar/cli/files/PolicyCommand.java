@@ -182,6 +182,11 @@ public final class PolicyCommand extends ActionCommand {
                 in.terminal().printable(path), policy);
         return;
       }
+      VolumePolicyChange volumes = new VolumePolicyChange(connection.fs(), in.terminal());
+      volumes.requireNoStore(path, policy);
+      if (volumes.answerForSnapshot(path, attr, policy)) {
+        return;
+      }
       if (Policy.parse(policy).m() == 0
           && !in.has("force")
           && (attr.isDirectory() || !attr.policy().equals(policy))) {
@@ -193,8 +198,7 @@ public final class PolicyCommand extends ActionCommand {
         requireSsdSpace(connection, attr, policy);
       }
       long done = reencode(in, files, TreeWalk.Node.root(path, attr), policy, parallel);
-      if (attr.isDirectory()
-          || !new VolumePolicyChange(connection.fs(), in.terminal()).complete(path, attr, policy)) {
+      if (attr.isDirectory() || !volumes.complete(path, attr, policy)) {
         in.terminal()
             .out()
             .println(done + (done == 1 ? " file now uses " : " files now use ") + policy + ".");

@@ -153,7 +153,7 @@ public final class Declarations {
       case ExtentCommand.SetFilePolicy m ->
           attributes(m.inode(), "")
               .awaiting(new JournalWait.File(m.inode()))
-              .permittedBy(guard -> guard.requireOwner(m.inode(), "change its policy"))
+              .permittedBy(guard -> guard.setPolicy(m))
               .reaching(m.inode());
       case Command.SetXattr m ->
           attributes(m.inode(), m.name())

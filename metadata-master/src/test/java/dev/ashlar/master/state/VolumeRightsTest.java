@@ -27,6 +27,7 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.StoreCommand;
+import dev.ashlar.protocol.message.VolumeCommand;
 import dev.ashlar.protocol.message.VolumeCommand.CloneVolume;
 import dev.ashlar.protocol.message.VolumeCommand.ConfigureVolume;
 import dev.ashlar.protocol.message.VolumeCommand.CreateDraft;
@@ -170,5 +171,47 @@ class VolumeRightsTest {
     var _ = w.apply(new AccessCommand.Revoke("guest", 1_000));
     refused(ErrorCode.PERMISSION, w.client(GUEST, undelete));
     assertInstanceOf(VolumeReply.Changed.class, w.ask(undelete));
+  }
+
+  @Test
+  void limitedCredentialsCannotRaiseThePolicyOfOthers() {
+    String strong = "mirror-3";
+    StateFixture.attr(w.ask(new ExtentCommand.SetFilePolicy(origin.log(), "mirror-2")));
+    StateFixture.attr(w.ask(new ExtentCommand.SetFilePolicy(clone.log(), "mirror-2")));
+    r.connect(GUEST, limitedTo("vm-*"), IdentityRole.CLIENT);
+    long own = r.absorbed(job, clone, "own", 5);
+    VolumeCommand.Spec spec = new VolumeCommand.Spec("vm-2", strong, "", null, 0, 0);
+    VolumeRow draft =
+        r.change(
+            new CreateDraft(new VolumeCommand.Spec("vm-1", strong, "", null, 0, 0), null, null));
+    List<Command> raises =
+        List.of(
+            new ExtentCommand.SetFilePolicy(clone.log(), strong),
+            new ExtentCommand.SetFilePolicy(own, strong),
+            new CloneVolume(spec, own),
+            new CreateDraft(spec, new ExtentRequest.Pin(own, r.v.attr(own).version()), null),
+            new PublishDraft(draft.id(), clone.log(), null, null));
+    for (Command command : raises) {
+      refused(ErrorCode.PERMISSION, w.client(GUEST, command));
+    }
+    assertEquals("mirror-2", r.v.attr(clone.log()).policy());
+
+    StateFixture.attr(w.client(GUEST, new ExtentCommand.SetFilePolicy(clone.log(), "mirror-1")));
+    StateFixture.attr(w.client(GUEST, new ExtentCommand.SetFilePolicy(clone.log(), "mirror-2")));
+    r.change(removing(origin, Disposal.DELETE));
+    StateFixture.attr(w.client(GUEST, raises.getFirst()));
+  }
+
+  @Test
+  void storeIsNeverWeakerThanAVolumeOfIt() {
+    Command lowering = new ExtentCommand.SetFilePolicy(lane, "mirror-1");
+    StateFixture.attr(w.ask(new ExtentCommand.SetFilePolicy(lane, "mirror-2")));
+    StateFixture.attr(w.ask(new ExtentCommand.SetFilePolicy(clone.log(), "mirror-2")));
+    StateFixture.attr(w.ask(new ExtentCommand.SetFilePolicy(origin.log(), "mirror-1")));
+    refused(ErrorCode.PERMISSION, w.ask(lowering));
+    assertEquals("mirror-1", r.v.attr(r.cloneOf(snapshot, "vm-2").log()).policy());
+
+    StateFixture.attr(w.ask(new ExtentCommand.SetFilePolicy(clone.log(), "mirror-1")));
+    StateFixture.attr(w.ask(lowering));
   }
 }

@@ -4,11 +4,11 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.errors.Calls;
+import dev.ashlar.protocol.internal.volume.PolicyStrength;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeReply;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -17,14 +17,6 @@ import java.util.stream.LongStream;
 
 /** Gives the files of a store the strongest redundancy policy of the volumes that use it. */
 public record StorePolicies(Catalog catalog) {
-  /**
-   * More lost disks count first, then fewer disks that a stripe depends on, and then faster disks.
-   */
-  private static final Comparator<Policy> STRENGTH =
-      Comparator.comparingInt(Policy::m)
-          .thenComparing(Policy::k, Comparator.reverseOrder())
-          .thenComparing(Policy::ssd)
-          .thenComparing(Policy::toString);
 
   /** Sets the policy of the files. Their data follows when it is re-encoded. */
   public void follow(VolumeReply.Store store, List<VolumeReply.Volume> members)
@@ -32,7 +24,7 @@ public record StorePolicies(Catalog catalog) {
     Policy wanted =
         members.stream()
             .map(member -> Policy.parse(member.log().policy()))
-            .max(STRENGTH)
+            .max(PolicyStrength.ORDER)
             .orElse(null);
     for (VolumeReply.StoreFile each : store.files()) {
       Policy present = Policy.parse(each.file().policy());

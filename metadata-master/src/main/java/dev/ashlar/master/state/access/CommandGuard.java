@@ -144,6 +144,11 @@ public final class CommandGuard {
     permissions.requireOwner(permissions.visible(inode), action);
   }
 
+  public void setPolicy(ExtentCommand.SetFilePolicy m) {
+    requireOwner(m.inode(), "change its policy");
+    volumes().requirePolicy(m.inode(), m.policy());
+  }
+
   /** A hold that was opened for writing can get the lease again after a chmod. */
   public void hold(PosixCommand.HoldFile m) {
     if (m.wish() == PosixCommand.LeaseWish.NONE) {

@@ -7,14 +7,18 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.names.ReceiveMarker;
+import dev.ashlar.protocol.internal.volume.PolicyStrength;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeCommand;
 import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.protocol.message.VolumeSnapshotRow;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -126,6 +130,43 @@ public record VolumeRights(Tables t, Caller caller, Permissions permissions) {
     }
   }
 
+  /**
+   * Refuses a policy that would become that of a store with the volumes of others.
+   *
+   * @param file a volume or a snapshot that is to get the policy, or a clone of which is; any other
+   *     file passes
+   * @param policy empty for the one that it has
+   */
+  public void requirePolicy(long file, String policy) {
+    VolumeRow volume = volumes().ofFile(file);
+    if (volume == null || policy.isEmpty()) {
+      return;
+    }
+    Policy wanted = Inodes.policy(policy);
+    Predicate<VolumeRow> weaker =
+        member -> PolicyStrength.ORDER.compare(volumes().policyOf(member), wanted) < 0;
+    if (weaker.test(volume)
+        && storesOf(volume)
+            .map(store -> new StoreTable(t).volumes(store, StoreTable.MAX_SEARCHED))
+            .anyMatch(members ->
+                members.stream().allMatch(weaker)
+                    && !members.stream().allMatch(member -> scope().allows(member, Mode.WRITE)))) {
+      throw new Refusal(
+          ErrorCode.PERMISSION,
+          "Volume %s shares data with volumes that these credentials cannot change, and that data would get %s too; ask an administrator to set this policy"
+              .formatted(volume.name(), wanted));
+    }
+  }
+
+  private Stream<Long> storesOf(VolumeRow volume) {
+    return Stream.concat(
+            Stream.of(volume.content()),
+            volumes().snapshots(volume.id(), 0, StoreTable.MAX_SEARCHED).stream()
+                .map(VolumeSnapshotRow::content))
+        .map(content -> content.newest().store())
+        .distinct();
+  }
+
   public static Refusal notGranted() {
     return new Refusal(
         ErrorCode.PERMISSION,
@@ -142,12 +183,14 @@ public record VolumeRights(Tables t, Caller caller, Permissions permissions) {
       }
       case VolumeCommand.CloneVolume m -> {
         requireRead(m.snapshot());
+        requirePolicy(m.snapshot(), m.spec().policy());
         return new VolumeCommand.CloneVolume(permit(m.spec()), m.snapshot());
       }
       case VolumeCommand.CreateDraft m -> {
         ExtentRequest.Pin source = m.source();
         if (source != null) {
           requireRead(source.inode());
+          requirePolicy(source.inode(), m.spec().policy());
         }
         VolumeRow earlier = volumes().ofEntry(m.spec().name() + "@" + ReceiveMarker.NAME);
         if (earlier != null && m.transfer() != null) {
@@ -160,6 +203,7 @@ public record VolumeRights(Tables t, Caller caller, Permissions permissions) {
         VolumeRow replaced = volumes().ofFile(m.log());
         if (replaced != null) {
           requireOwner(replaced.id());
+          requirePolicy(m.log(), volumes().policyOf(volumes().existing(m.draft())).toString());
         }
       }
       case VolumeCommand.RenameVolume m -> {

@@ -7,8 +7,10 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.message.LogState;
 import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.StoreRow;
+import dev.ashlar.protocol.message.VolumeRow;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -16,6 +18,9 @@ import org.jspecify.annotations.Nullable;
 public record StoreTable(Tables t) {
   /** In the index of epochs, it stands for a base that is unknown. No store makes this epoch. */
   public static final long ANY_EPOCH = Long.MAX_VALUE - 1;
+
+  /** Bounds a search among the members of a store, or the snapshots of a volume. */
+  public static final int MAX_SEARCHED = 8_192;
 
   public @Nullable StoreRow find(long id) {
     return new VolumeTable(t).isActive() ? t.get(StoreRow.class, Table.STORES.key(id)) : null;
@@ -109,5 +114,13 @@ public record StoreTable(Tables t) {
       }
     }
     return false;
+  }
+
+  /** The members of a store, without those that are being deleted. */
+  public List<VolumeRow> volumes(long store, int limit) {
+    return LongStream.of(members(store, limit))
+        .mapToObj(new VolumeTable(t)::find)
+        .filter(volume -> volume != null && volume.state() != VolumeRow.State.DELETING)
+        .toList();
   }
 }

@@ -12,9 +12,11 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Release;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
+import dev.ashlar.protocol.internal.volume.VolumeRefusals;
 import dev.ashlar.protocol.message.AttachmentRow;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.StoreFileRow;
 import dev.ashlar.protocol.message.VolumeLabel;
 import dev.ashlar.protocol.message.VolumeRow;
 
@@ -35,6 +37,7 @@ public record VolumeFileGuard(Changes c) {
   /** Checks what a command changes besides content and entries. */
   public void requireAllowed(Command command) {
     switch (command) {
+      case ExtentCommand.SetFilePolicy m -> requireStrongEnough(m.inode(), m.policy());
       case Command.SetXattr m -> requireAttribute(m.inode(), m.name());
       case Command.RemoveXattr m -> requireAttribute(m.inode(), m.name());
       case Command.HardLink m -> requireOrdinary(m.inode());
@@ -42,6 +45,22 @@ public record VolumeFileGuard(Changes c) {
       case Command.Detach m -> requireWritable(m.log());
       case ExtentCommand.ReplaceSnapshot m -> requireOrdinary(m.inode());
       default -> {}
+    }
+  }
+
+  /** A store may lose parity only after all of its volumes have. */
+  private void requireStrongEnough(long inode, String wanted) {
+    StoreTable stores = new StoreTable(c);
+    StoreFileRow file = stores.file(inode);
+    if (file == null) {
+      return;
+    }
+    int parity = Inodes.policy(wanted).m();
+    if (parity < Inodes.policy(Inodes.existing(c, inode).attr().policy()).m()
+        && stores.volumes(file.store(), StoreTable.MAX_SEARCHED).stream()
+            .anyMatch(volume -> volumes().policyOf(volume).m() > parity)) {
+      throw new Refusal(
+          ErrorCode.PERMISSION, VolumeRefusals.storePolicy(Inodes.path(c, inode), wanted));
     }
   }
 

@@ -10,6 +10,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.LogState;
 import dev.ashlar.protocol.message.VolumeRow;
@@ -172,5 +173,9 @@ public record VolumeTable(Tables t) {
     return t.all(ProtectionRow.class, Table.SNAPSHOT_PROTECTIONS.key(directory())).stream()
         .anyMatch(found ->
             found.row().lock() != null && ProtectionRow.Target.of(found.key()).isOfVolume());
+  }
+
+  public Policy policyOf(VolumeRow volume) {
+    return Inodes.policy(Inodes.existing(t, volume.log()).attr().policy());
   }
 }

@@ -101,7 +101,7 @@ public final class VolumeCommands {
     return add(
         m.spec(),
         newRow(m.spec(), VolumeRow.State.LIVE, absorbed(snapshot)).withOrigin(origin),
-        snapshot.id());
+        source.log());
   }
 
   /** The state of an empty log that has the content of a snapshot. */

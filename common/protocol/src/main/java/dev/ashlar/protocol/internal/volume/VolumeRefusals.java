@@ -32,4 +32,14 @@ public final class VolumeRefusals {
         + ShellWords.command("ashlar volume rm %s", volume + "@" + first)
         + ", or add --with-snapshots";
   }
+
+  /**
+   * @param path has, or is, a file of a store
+   */
+  public static String storePolicy(String path, String policy) {
+    return path
+        + " holds the data that volumes share with their snapshots and clones, which has the strongest policy of these volumes; run "
+        + ShellWords.command("ashlar policy set /.volumes/NAME %s", policy)
+        + " for each volume";
+  }
 }
