@@ -24,13 +24,17 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +45,49 @@ public final class RiskCommand extends DescribedCommand {
 
   /** The file that backs a volume or a volume snapshot. */
   private static final Pattern VOLUME_FILE = Pattern.compile("/\\.volumes/([^./][^/]*)");
+
+  /** The masters name a volume that has no path like this. */
+  private static final Pattern WITHOUT_PATH =
+      Pattern.compile("\\((removed|unfinished) volume (.+)\\)");
+
+  private static final Pattern IN_SNAPSHOT =
+      Pattern.compile(
+          "(/\\.volumes/\\.snapshots/[^/]+|/\\.snapshots/[^/]+/\\.volumes)/([^./][^/]*)");
+
+  private enum Kind {
+    FILE,
+    VOLUME,
+    SNAPSHOT
+  }
+
+  /** A line of the text output. */
+  private record Loss(Kind kind, String name, boolean alreadyUnreadable) {
+    static Loss ofVolume(String name, boolean alreadyUnreadable) {
+      return new Loss(name.contains("@") ? Kind.SNAPSHOT : Kind.VOLUME, name, alreadyUnreadable);
+    }
+
+    static Loss of(RiskPage.File file) {
+      Matcher hidden = WITHOUT_PATH.matcher(file.path());
+      if (hidden.matches()) {
+        return ofVolume(hidden.group(2) + " (" + hidden.group(1) + ")", file.alreadyUnreadable());
+      }
+      Matcher frozen = IN_SNAPSHOT.matcher(file.path());
+      return frozen.matches()
+          ? new Loss(
+              Kind.SNAPSHOT,
+              frozen.group(2) + " (in " + frozen.group(1) + ")",
+              file.alreadyUnreadable())
+          : new Loss(Kind.FILE, file.path(), file.alreadyUnreadable());
+    }
+
+    String line() {
+      return "%-7s %s%s"
+          .formatted(
+              kind.name().toLowerCase(Locale.ROOT),
+              Terminal.harmless(name),
+              alreadyUnreadable ? "  (already unreadable)" : "");
+    }
+  }
 
   record LostDisk(String id, String server, String path) {}
 
@@ -159,14 +206,15 @@ public final class RiskCommand extends DescribedCommand {
         paths.isEmpty(), lost, chunks, files, volumes, answer.isEmpty() ? null : answer.getFirst());
   }
 
-  private static void print(Result result, PrintStream out) {
-    result
-        .files()
-        .forEach(file -> out.println(line("file    ", file.path(), file.alreadyUnreadable())));
-    result
-        .volumes()
-        .forEach(
-            volume -> out.println(line("volume  ", volume.name(), volume.alreadyUnreadable())));
+  static void print(Result result, PrintStream out) {
+    List<Loss> losses =
+        Stream.concat(
+                result.volumes().stream()
+                    .map(volume -> Loss.ofVolume(volume.name(), volume.alreadyUnreadable())),
+                result.files().stream().map(Loss::of))
+            .sorted(Comparator.comparing(Loss::kind))
+            .toList();
+    losses.forEach(each -> out.println(each.line()));
     String loss = "After this loss (" + Plural.of(result.disks().size(), "disk") + ")";
     if (result.safe()) {
       out.println(loss + ", all files and volumes would stay readable");
@@ -176,15 +224,18 @@ public final class RiskCommand extends DescribedCommand {
                 + AbsorptionText.answer(result.absorption()));
       }
     } else {
-      out.printf(
-          "%s, %s and %s would be unreadable%n",
-          loss,
-          Plural.of(result.files().size(), "file"),
-          Plural.of(result.volumes().size(), "volume"));
+      out.printf("%s, %s would be unreadable%n", loss, count(losses));
     }
   }
 
-  private static String line(String label, String name, boolean alreadyUnreadable) {
-    return label + Terminal.harmless(name) + (alreadyUnreadable ? "  (already unreadable)" : "");
+  private static String count(List<Loss> losses) {
+    Map<Kind, Long> counts =
+        losses.stream().collect(Collectors.groupingBy(Loss::kind, Collectors.counting()));
+    String files = Plural.of(counts.getOrDefault(Kind.FILE, 0L), "file");
+    String volumes = Plural.of(counts.getOrDefault(Kind.VOLUME, 0L), "volume");
+    long snapshots = counts.getOrDefault(Kind.SNAPSHOT, 0L);
+    return snapshots == 0
+        ? files + " and " + volumes
+        : files + ", " + volumes + " and " + Plural.of(snapshots, "snapshot");
   }
 }

@@ -10,6 +10,13 @@ export const intervalMs = 60_000; // an analysis may scan much metadata
 export const load = parameters => parameters.size > 0 ? get('risk', parameters) : get('absorptions');
 
 const VOLUME_PATH = /^\/\.volumes\/([^./][^/]*)$/;
+const WITHOUT_PATH = /^\((removed|unfinished) volume .+\)$/;
+const IN_SNAPSHOT = /^(\/\.volumes\/\.snapshots\/[^/]+|\/\.snapshots\/[^/]+\/\.volumes)\/[^./][^/]*$/;
+
+function kind({ path }) {
+  if (VOLUME_PATH.test(path) || WITHOUT_PATH.test(path)) return path.includes('@') ? 'snapshot' : 'volume';
+  return IN_SNAPSHOT.test(path) ? 'snapshot' : 'file';
+}
 
 export function render({ status: { cluster }, data, error, parameters }) {
   if (!cluster) return card('What if', '', empty('No leader', 'The analysis needs a majority of the masters.'));
@@ -82,15 +89,17 @@ function singleLosses(losses) {
 function affectedFiles(files) {
   return card('Affected files and volumes', '', table('Affected files and volumes', files, [
     ['Name', fileLink, 'wrap'],
-    ['Kind', ({ path }) => VOLUME_PATH.test(path) ? 'volume' : 'file'],
+    ['Kind', kind],
     ['State', file => badge('ERROR', file.alreadyUnreadable ? 'already unreadable' : 'would be unreadable')],
   ]));
 }
 
 function verdict({ files, complete, absorption, quorum }) {
   if (files.length > 0) {
-    const volumes = files.filter(({ path }) => VOLUME_PATH.test(path)).length;
-    const affected = `${plural(files.length - volumes, 'file')} and ${plural(volumes, 'volume')}`;
+    const count = wanted => plural(files.filter(file => kind(file) === wanted).length, wanted);
+    const affected = files.some(file => kind(file) === 'snapshot')
+      ? `${count('file')}, ${count('volume')} and ${count('snapshot')}`
+      : `${count('file')} and ${count('volume')}`;
     return ['ERROR', `${complete ? '' : 'At least '}${affected} would be unreadable`];
   }
   if (!quorum) return ['ERROR', 'The cluster would stop: too few masters'];
