@@ -35,8 +35,9 @@ public final class DuCommand extends FileCommand {
         "show the total size of directory trees",
         """
         Sizes are file lengths in bytes, including holes and excluding redundancy; 'df' shows disk usage.
-        Volumes count with the data that is stored for them.
-        A file with several hard links counts once. Each clone counts in full. With -s, the masters
+        A volume shows what it holds alone, and a volume's snapshot what removing it would free.
+        /.volumes counts their shared data once.
+        A file with several hard links counts once. Each clone of a file counts in full. With -s, the masters
         answer at once from their counters, which count a hard-linked file under the path that has the most quotas.
         """,
         "ashlar du -s -h /backup");
@@ -136,7 +137,11 @@ public final class DuCommand extends FileCommand {
     public void leave(TreeWalk.Node directory, Start start) throws IOException {
       if (Paths.normalize(directory.path()).equals(VolumeFiles.DIRECTORY)) {
         TreeReply.Totals totals = files.usage(directory.attr().inode()).totals();
-        bytes = totals == null ? bytes : start.bytes + totals.allocatedBytes();
+        bytes =
+            start.bytes
+                + (totals != null
+                    ? totals.allocatedBytes()
+                    : files.visibleVolumeBytes().orElse(bytes - start.bytes));
       }
       if (!start.operand && !in.has("s")) {
         print(directory.path(), start);

@@ -31,20 +31,27 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.VolumeReply;
+import dev.ashlar.protocol.message.VolumeRow;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.replication.Trees;
 import dev.ashlar.volume.catalog.Catalog;
+import dev.ashlar.volume.catalog.VolumeInfo;
 import dev.ashlar.volume.catalog.VolumeRef;
+import dev.ashlar.volume.inspection.FamilySpace;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.io.Closeable;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** {@link RemoteFiles} of a real cluster. */
@@ -290,10 +297,41 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
 
   @Override
   public OptionalLong volumeBytes(String name) throws AshlarException {
-    Optional<VolumeRef> volume = VolumeRef.tryParse(name);
-    return volume.isEmpty()
-        ? OptionalLong.empty()
-        : OptionalLong.of(volumeService("ashlar du").info(volume.get()).storedBytes());
+    VolumeRef volume = VolumeRef.tryParse(name).orElse(null);
+    if (volume == null) {
+      return OptionalLong.empty();
+    }
+    VolumeService service = volumeService("ashlar du");
+    if (!volume.isSnapshot()) {
+      FamilySpace.Share share = service.shares().map(all -> all.get(name)).orElse(null);
+      return OptionalLong.of(
+          share != null ? share.aloneBytes() : service.info(volume).storedBytes());
+    }
+    VolumeInfo owner =
+        Calls.orNull(() -> service.infoWithSavings(volume.withoutSnapshot()), ErrorCode.NOT_FOUND);
+    Optional<Long> frees =
+        Optional.ofNullable(owner).map(VolumeInfo::snapshots).orElse(List.of()).stream()
+            .filter(snapshot -> snapshot.name().equals(volume.snapshot()))
+            .flatMap(snapshot -> Stream.ofNullable(snapshot.freesBytes()))
+            .findFirst();
+    return OptionalLong.of(
+        frees.isPresent() ? frees.get() : fs.allocatedBytes(service.identity(volume)));
+  }
+
+  @Override
+  public OptionalLong visibleVolumeBytes() throws AshlarException {
+    Catalog catalog = new Catalog(fs, RealWorld.INSTANCE);
+    List<VolumeReply.Volume> rows = catalog.hasRows() ? catalog.rows().volumes() : List.of();
+    Set<Long> countedStores = new HashSet<>(Set.of(0L));
+    long bytes = 0;
+    for (VolumeReply.Volume volume : rows) {
+      bytes +=
+          volume.row().state() == VolumeRow.State.LIVE
+                  && countedStores.add(volume.row().content().newest().store())
+              ? volumeService("ashlar du").info(VolumeRef.of(volume.row())).storedBytes()
+              : volume.logBytes();
+    }
+    return rows.isEmpty() ? OptionalLong.empty() : OptionalLong.of(bytes);
   }
 
   @Override

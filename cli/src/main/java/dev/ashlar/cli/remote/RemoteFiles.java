@@ -173,8 +173,11 @@ public interface RemoteFiles extends RemoteNames {
   /** The totals of a tree and its quotas, if the masters keep them. */
   TreeReply.TreeUsage usage(long directory) throws AshlarException;
 
-  /** What is stored for a volume or a snapshot, including shared data; empty if there is none. */
+  /** What a volume holds alone, or what removing a snapshot would free; empty for another name. */
   OptionalLong volumeBytes(String name) throws AshlarException;
+
+  /** What is stored for the volumes that the credentials can see; empty if there are none. */
+  OptionalLong visibleVolumeBytes() throws AshlarException;
 
   /** The part of a quota's used bytes that is in files without a name, such as parts. */
   long unnamedBytes(TreeReply.Quota quota) throws AshlarException;

@@ -257,7 +257,7 @@ record HealthView(
         known -> out.println("accepted    " + Terminal.harmless(known.describe())));
     if (volumes != null && volumes.count() > 0) {
       out.printf(
-          "volumes     %s, %s in total, %s allocated; %s%n",
+          "volumes     %s, %s in total, %s allocated (clones count in full); %s%n",
           Plural.of(volumes.count(), "volume"),
           Sizes.human(volumes.sizeBytes()),
           Sizes.human(volumes.usedBytes()),

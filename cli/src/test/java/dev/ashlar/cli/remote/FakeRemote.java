@@ -540,4 +540,9 @@ public final class FakeRemote implements RemoteFiles {
   public OptionalLong volumeBytes(String name) {
     return OptionalLong.empty();
   }
+
+  @Override
+  public OptionalLong visibleVolumeBytes() {
+    return OptionalLong.empty();
+  }
 }

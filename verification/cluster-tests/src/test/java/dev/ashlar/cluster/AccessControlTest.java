@@ -451,6 +451,13 @@ class AccessControlTest {
       run(admin.credentials(), "volume clone db@one other");
       assertFalse(run(db, "volume list").contains("other"));
       assertTrue(attempt(db, "volume rm other").err().contains("limited to volume db"));
+      Credentials clone = cluster.issue(client("clone").withVolume("other"));
+      assertTrue(
+          attempt(clone, "policy set /.volumes/other mirror-3")
+              .err()
+              .contains("ask an administrator"));
+      run(clone, "policy set /.volumes/other " + run(db, "policy get /.volumes/db").strip());
+      assertTrue(Long.parseLong(run(clone, "du /.volumes").split("\t", -1)[0]) >= 1 << 20);
       run(
           cluster.issue(user("other").withVolume("other")),
           "volume export other " + dir.resolve("exported"),

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.health.HealthCode;
+import dev.ashlar.protocol.internal.volume.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.RiskPage;
@@ -159,10 +160,41 @@ class VolumePathsTest extends StoreFixture {
             + Stream.of("space", "space-clone", "space-unused")
                 .mapToLong(name -> shares.get(name).aloneBytes())
                 .sum());
+    assertEquals(
+        shares.get("space-clone").aloneBytes() + "\t/.volumes/space-clone\n",
+        ashlar("du /.volumes/space-clone"));
+    assertTrue(Long.parseLong(ashlar("du /.volumes/space@s").split("\t", -1)[0]) < BLOCKS * BLOCK);
     String info = ashlar("volume info space-unused");
     assertTrue(info.contains("the 3 volumes of the family of space share"), info);
     for (String du : List.of("du -s /", "du -s /.volumes", "du /.volumes")) {
       assertEquals(allocatedBytes(""), Long.parseLong(ashlar(du).split("\t", -1)[0]), du);
     }
+  }
+
+  @Test
+  void onlyAVolumeTakesAPolicy() throws IOException {
+    var _ = createFamily("only");
+    String lane =
+        VolumeFiles.nameOf(
+            row("only").row().content().newest().store(), StoreFileRow.Kind.INDEX, 0);
+    Map.of(
+            "/.volumes/only@s mirror-3",
+            "/.volumes/only mirror-3",
+            "/.volumes/" + lane + " mirror-3",
+            "/.volumes/NAME mirror-3",
+            "-r /.volumes mirror-1 --force",
+            "/.volumes/NAME mirror-1",
+            "-r / mirror-1 --force",
+            "/.volumes/NAME mirror-1")
+        .forEach((words, remedy) -> {
+          String error = cluster.run(("policy set " + words).split(" ", -1)).err();
+          assertTrue(error.contains("ashlar policy set " + remedy), words + ": " + error);
+        });
+    assertEquals(
+        "only@s has the policy of its volume, mirror-2.\n",
+        ashlar("policy set /.volumes/only@s mirror-1"));
+    assertEquals("mirror-2\n", ashlar("policy get /.volumes/only@s"));
+    assertEquals("mirror-2\n", ashlar("policy get /.volumes/only"));
+    assertEquals(Set.of("mirror-2"), storePolicies("only"));
   }
 }
