@@ -31,6 +31,7 @@ import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.VolumeCommand;
 import dev.ashlar.protocol.message.VolumeReply;
 import dev.ashlar.protocol.message.VolumeRow;
+import dev.ashlar.protocol.message.VolumeSnapshotRow;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -183,7 +184,25 @@ record Actions(Metadata metadata, @Nullable Message reply) {
             + m.newName();
   }
 
-  private static @Nullable String describeChange(VolumeCommand command, VolumeRow result) {
+  private @Nullable String describeChange(VolumeCommand command, VolumeRow result) {
+    if (command instanceof VolumeCommand.RollBackVolume m) {
+      VolumeSnapshotRow snapshot = metadata.read(t -> new VolumeTable(t).snapshot(m.snapshot()));
+      if (snapshot != null) {
+        return "rolled back the volume %s to %s@%s%s"
+            .formatted(result.name(), result.name(), snapshot.name(), kept(m.keep(), result));
+      }
+    }
+    VolumeRow.Origin origin = result.origin();
+    if (origin != null
+        && (command instanceof VolumeCommand.CloneVolume
+            || (command instanceof VolumeCommand.PublishDraft m && m.log() == 0))) {
+      return "created the volume "
+          + result.name()
+          + " from "
+          + origin.volumeName()
+          + "@"
+          + origin.snapshot();
+    }
     String verb =
         switch (command) {
           case VolumeCommand.CreateVolume _, VolumeCommand.CloneVolume _ -> "created the volume";
@@ -203,7 +222,12 @@ record Actions(Metadata metadata, @Nullable Message reply) {
                   + " write the volume";
           default -> null;
         };
-    return verb == null ? null : verb + " " + result.name();
+    String suffix = command instanceof VolumeCommand.PublishDraft m ? kept(m.keep(), result) : "";
+    return verb == null ? null : verb + " " + result.name() + suffix;
+  }
+
+  private static String kept(VolumeCommand.@Nullable Keep keep, VolumeRow volume) {
+    return keep == null ? "" : ", and kept its content as " + volume.name() + "@" + keep.name();
   }
 
   private @Nullable String ofVolume(String verb, long id) {
