@@ -28,6 +28,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -75,6 +76,17 @@ public record Inspector(Catalog catalog) {
               List.of());
       return new VolumeDetails(info, Set.of());
     }
+  }
+
+  /**
+   * Describes a volume that cannot be read, with what the masters know. Empty if they have no row
+   * of it.
+   */
+  public Optional<VolumeInfo> outline(VolumeRef name, String damage) throws AshlarException {
+    Attr log = catalog.get(name);
+    return catalog.row(log.inode()).isEmpty()
+        ? Optional.empty()
+        : Optional.of(details(name, log, null, catalog.snapshots(name), Map.of(), damage).info());
   }
 
   private VolumeDetails read(VolumeRef name, boolean withSavings, int attempt)

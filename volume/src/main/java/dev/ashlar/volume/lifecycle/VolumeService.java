@@ -124,6 +124,11 @@ public final class VolumeService {
     return new Inspector(catalog).details(name, false).info();
   }
 
+  /** See {@link Inspector#outline}. */
+  public Optional<VolumeInfo> outline(VolumeRef name, String damage) throws AshlarException {
+    return new Inspector(catalog).outline(name, damage);
+  }
+
   /** Like {@link #info}, but slower: also estimates what removing each snapshot would free. */
   public VolumeInfo infoWithSavings(VolumeRef name) throws AshlarException {
     return details(name).info();

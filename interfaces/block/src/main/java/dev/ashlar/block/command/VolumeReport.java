@@ -15,6 +15,7 @@ import dev.ashlar.volume.inspection.FamilySpace;
 import dev.ashlar.volume.inspection.VolumeDetails;
 import dev.ashlar.volume.lifecycle.VolumeService;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -36,7 +37,17 @@ record VolumeReport(VolumeService volumes, Terminal terminal, boolean json) {
     try {
       return new Described(name, volumes.info(name), null);
     } catch (AshlarException e) {
-      return new Described(name, null, e);
+      return new Described(name, outline(name, e), e);
+    }
+  }
+
+  private @Nullable VolumeInfo outline(VolumeRef name, AshlarException failure) {
+    try {
+      return failure.code() == ErrorCode.NOT_FOUND
+          ? null
+          : volumes.outline(name, String.valueOf(failure.getMessage())).orElse(null);
+    } catch (AshlarException e) {
+      return null; // the first failure is reported
     }
   }
 
@@ -50,6 +61,7 @@ record VolumeReport(VolumeService volumes, Terminal terminal, boolean json) {
     int exit = ExitCode.GOOD;
     Map<VolumeRef, Protection> protections = volumes.protections();
     List<VolumeInfo> all = new ArrayList<>();
+    Set<String> unreadable = new HashSet<>();
     List<Described> described =
         Stream.concat(
                 volumes.names(prefix).stream().filter(name -> !name.isSnapshot()),
@@ -62,13 +74,15 @@ record VolumeReport(VolumeService volumes, Terminal terminal, boolean json) {
       AshlarException failure = volume.failure();
       if (volume.info() != null) {
         all.add(volume.info());
-      } else if (failure != null && failure.code() != ErrorCode.NOT_FOUND) {
-        warn(volume.name().toString(), failure);
+      }
+      if (failure != null && failure.code() != ErrorCode.NOT_FOUND) {
+        unreadable.add(volume.name().toString());
+        warn(volume.name().title() + " cannot be read", failure);
         exit = ExitCode.FAILED;
       }
     }
     for (VolumeInfo info : all) {
-      if (info.damage() != null) {
+      if (info.damage() != null && !unreadable.contains(info.name())) {
         warn(info.name(), new AshlarException(ErrorCode.CORRUPT, info.damage()));
       }
     }
@@ -99,14 +113,15 @@ record VolumeReport(VolumeService volumes, Terminal terminal, boolean json) {
     for (VolumeInfo info : all) {
       SpaceFigures space = SpaceFigures.of(info, shares);
       Optional.ofNullable(space.family()).ifPresent(families::add);
+      boolean known = !unreadable.contains(info.name());
       terminal
           .out()
           .printf(
               row,
               info.name(),
-              Sizes.human(info.sizeBytes()),
-              Sizes.human(info.usedBytes()),
-              Sizes.human(space.aloneBytes()),
+              known ? Sizes.human(info.sizeBytes()) : "-",
+              known ? Sizes.human(info.usedBytes()) : "-",
+              known || space.family() != null ? Sizes.human(space.aloneBytes()) : "-",
               space.sharedText(),
               info.policy(),
               snapshotCount(info, protections),
