@@ -71,7 +71,7 @@ public final class RoleTable {
               + (peer.readOnly() ? "read-only " : "")
               + peer
               + ": "
-              + operationName(message)
+              + (peer.readOnly() ? "this" : operationName(message))
               + " needs "
               + needed.requirement()
               + "; use other credentials");

@@ -114,7 +114,7 @@ public final class VolumeCommand extends CompoundCommand {
                   "force", "confirm that the volume's clients lose their disk; required")),
           VolumeAction.of(
               "unfence NAME CLIENT",
-              "let a client from which a volume was taken write it again; see 'volume info'",
+              "let a client from which a volume was taken write it again; 'volume info' shows its name, which ends in /HOST for a loopback or Unix socket",
               call -> call.volumes().fences().lift(call.volume(0), call.operand(1))),
           VolumeAction.of(
               "share NAME",
