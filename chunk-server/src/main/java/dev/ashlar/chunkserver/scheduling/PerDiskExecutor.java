@@ -83,10 +83,11 @@ public final class PerDiskExecutor {
     }
     boolean done = true;
     for (ExecutorService pool : all) {
-      pool.shutdown();
+      // First, because only the shutdown wakes a thread that waits for one of these jobs.
       if (discardQueued && pool instanceof ThreadPoolExecutor executor) {
         executor.getQueue().clear();
       }
+      pool.shutdown();
       try {
         done &= pool.awaitTermination(STOP_SECONDS, TimeUnit.SECONDS);
       } catch (InterruptedException e) {
