@@ -122,7 +122,8 @@ final class BlockHunt {
     }
     try (RpcClient servers = new RpcClient("hunt", Role.CHUNK_SERVER, client.credentials())) {
       for (ExtentReply.Chunk chunk : tokens.values()) {
-        readBlocks(servers, chunk);
+        // The chunk of an earlier version may have been deleted since.
+        var _ = Calls.attempt(() -> readBlocks(servers, chunk), ErrorCode.VERSION_GONE);
       }
     }
     return found;
