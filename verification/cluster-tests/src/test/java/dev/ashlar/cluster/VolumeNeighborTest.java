@@ -53,7 +53,7 @@ class VolumeNeighborTest extends StoreFixture {
   @Test
   void filesCanBeWrittenWhileVolumesAreOverwrittenBelowEightyPercent() throws Exception {
     long capacity = fs.admin().space("").usableBytes();
-    int blocks = (int) (LIVE_SHARE * capacity / VOLUMES / BLOCK / WRITE_BLOCKS) * WRITE_BLOCKS;
+    int blocks = ((int) (LIVE_SHARE * capacity / VOLUMES / BLOCK / WRITE_BLOCKS)) * WRITE_BLOCKS;
     List<int[]> contents = new ArrayList<>();
     for (int i = 0; i < VOLUMES; i++) {
       contents.add(createFilled("v" + i, blocks));
