@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.client.ProgressListener;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.RiskPage;
 import dev.ashlar.protocol.message.StoreFileRow;
@@ -60,7 +61,7 @@ class IndexPlacementTest extends StoreFixture {
     absorbAll();
     // The lanes survive any two disks, so only the index is at risk.
     for (VolumeReply.StoreFile lane : storeFiles("wide", StoreFileRow.Kind.LANE)) {
-      var _ = cluster.run("policy", "set", pathOf(lane), "mirror-3").mustSucceed();
+      var _ = fs.reencode(lane.file().inode(), "mirror-3", ProgressListener.NONE);
     }
     List<VolumeReply.StoreFile> copies = storeFiles("wide", StoreFileRow.Kind.INDEX);
     Set<Long> disks = disksOf(copies.getFirst());
