@@ -15,6 +15,7 @@ import dev.ashlar.testing.Seed;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -52,6 +53,7 @@ final class LongNamesTest {
   /** The lengths near 500 fit into some keys, but not into those that are derived from them. */
   @ParameterizedTest
   @ValueSource(ints = {256, 485, 492, 500, 508, 3_000})
+  @Tag("extended")
   void everyCommandGetsAnAnswer(int length) {
     String name = "x".repeat(length);
     RandomRecords random =

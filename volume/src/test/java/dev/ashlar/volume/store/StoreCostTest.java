@@ -142,6 +142,7 @@ final class StoreCostTest {
     "7, true, 160, 1.65",
     "1, false, 650, 1.25"
   })
+  @Tag("extended")
   void snapshotsOfADirectoryDoNotKeepGarbageForEver(
       int kept, boolean rotating, int writes, double bound) throws AshlarException {
     double factor = underDirectorySnapshots(kept, rotating, writes);
