@@ -11,6 +11,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.state.catalog.StoreTable;
+import dev.ashlar.master.state.log.LogCommand;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -178,5 +180,18 @@ class StoreRowsTest {
     }
     assertEquals(List.of(), r.names());
     assertTrue(w.maxRows < 10_000, () -> w.maxRows + " rows");
+  }
+
+  @Test
+  void jobOfAStoreWithTooManyFilesIsNotDisplacedButOutlived() {
+    for (int number = 2; number <= StoreTable.MAX_SEARCHED; number++) {
+      r.addLane(job, db, number);
+    }
+    long index = r.index(job.store());
+    w.session = r.connect(11, new Caller("successor", 0, 0, "/", ""), IdentityRole.MASTER);
+    refused(ErrorCode.LEASE_LOST, w.ask(new StoreCommand.LeaseStoreFile(index, null, true)));
+
+    w.apply(new LogCommand.CloseLeases(new long[] {job.epoch()}));
+    assertEquals(job.store(), r.take(job.store()).store());
   }
 }

@@ -24,7 +24,8 @@ public sealed interface StoreCommand extends Command.Extension {
    * Acquires the lease of an index or a lane. Answered by {@link MasterReply.Opened}.
    *
    * @param authority null for the first copy of the index
-   * @param displaces whether to end another lease of the file
+   * @param displaces whether to end another lease of the file. The job of a store with thousands of
+   *     files keeps its leases until they expire
    */
   @Tag(8741)
   @Needs(Privilege.MASTER)

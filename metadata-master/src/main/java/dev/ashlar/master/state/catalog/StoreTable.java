@@ -19,7 +19,7 @@ public record StoreTable(Tables t) {
   /** In the index of epochs, it stands for a base that is unknown. No store makes this epoch. */
   public static final long ANY_EPOCH = Long.MAX_VALUE - 1;
 
-  /** Bounds a search among the members of a store, or the snapshots of a volume. */
+  /** Bounds a search among the members or files of a store, or the snapshots of a volume. */
   public static final int MAX_SEARCHED = 8_192;
 
   public @Nullable StoreRow find(long id) {

@@ -179,8 +179,11 @@ public final class StoreCommands {
     }
     if (m.displaces()) {
       // The earlier writer must not go on in any file, because it would free what this one needs.
-      (first ? stores.files(file.store(), Integer.MAX_VALUE) : List.of(file))
-          .forEach(each -> new LeaseTable(c).end(each.inode()));
+      List<StoreFileRow> files =
+          first ? stores.files(file.store(), StoreTable.MAX_SEARCHED + 1) : List.of(file);
+      if (files.size() <= StoreTable.MAX_SEARCHED) {
+        files.forEach(each -> new LeaseTable(c).end(each.inode()));
+      }
     }
     try {
       new WriteAdmission(c).requireUnleased(m.inode());
